@@ -19,10 +19,7 @@ var (
 	ErrNoAccount = errors.New("there is no such account")
 	// ErrAccountChanged means that an account does not have the version of [IfVersion].
 	ErrAccountChanged = errors.New("the account was created, changed or removed meanwhile; read it again")
-	// ErrOldMembers means that accounts cannot be used yet, because a member's version is too old for them. Members that
-	// do not run count as old, because their version is not known.
-	ErrOldMembers = errors.New("a member does not run, or has an earlier version, which ignores accounts; start and upgrade all members, and try again after a minute")
-	errNoAdmin    = &DeniedError{Needs: znode.Admin}
+	errNoAdmin        = &DeniedError{Needs: znode.Admin}
 )
 
 // MaxAccountBytes is the maximum size of an account, encoded as JSON.
@@ -194,8 +191,6 @@ func (m *Manager) change(ctx context.Context, name string, edit func(old *znode.
 		switch out, err := m.Store.Do(ctx, &znode.Request{Ops: ops}); {
 		case err != nil:
 			return nil, err
-		case out.Code == znode.ErrUnimplemented:
-			return nil, ErrOldMembers
 		case out.Code == znode.ErrNodeExists, out.Code == znode.ErrNoNode, out.Code == znode.ErrBadVersion: // changed meanwhile
 		case out.Code != znode.OK:
 			return nil, out.Code

@@ -28,11 +28,9 @@ func (s *Service) authorize(ctx context.Context, r *Request) error {
 	if r.Session != 0 {
 		ids = append(ids, r.Session)
 	}
-	if needs > znode.Viewer && lock.TicketName(r.Ticket) != "" {
+	if needs > znode.Viewer && r.Ticket != "" {
 		if id := lock.TicketSession(r.Ticket); id != 0 {
 			ids = append(ids, id)
-		} else { // a ticket from an earlier version of Lockkeeper, which had no accounts
-			needs = znode.Operator
 		}
 	}
 	var own lease.ID // a session of the client's account

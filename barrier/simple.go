@@ -60,7 +60,7 @@ func (b *Barriers) Set(ctx context.Context, name, owner, protocol string) (State
 			return s, nil
 		}
 	}
-	return State{}, ErrNotABarrier // the leader runs an older version, which cannot create the barrier "a" while "a/b" exists
+	return State{}, store.ErrUnavailable // other clients have removed the barrier each time; nothing was written
 }
 
 // Remove opens a barrier. Calls of Wait then return, even if a Set closes it again at once. If the barrier is open

@@ -148,11 +148,6 @@ func (v *Values) write(ctx context.Context, name string, version int32, g Guard,
 			return znode.Outcome{}, out.Code
 		}
 	}
-	if v.read(ctx, path).directory {
-		// Only older versions of Lockkeeper answer ErrNodeExists for a directory. Newer ones turn the directory
-		// into a value.
-		return znode.Outcome{}, fmt.Errorf("there are other names below %q, and the leader runs an older version that allows no value there; upgrade all members, or use another name: %w", name, ErrNotAValue)
-	}
 	return znode.Outcome{}, store.ErrUnavailable // nothing was written; a later try may succeed
 }
 

@@ -102,8 +102,6 @@ var problems = []problem{
 	{znode.ErrNoAuth, http.StatusForbidden, wire.CodeNotPermitted, "The client's role or an ACL does not allow it", false},
 	{access.ErrNoAccount, http.StatusNotFound, "no_account", "There is no such account", false},
 	{access.ErrAccountChanged, http.StatusPreconditionFailed, wire.CodeBadVersion, "The account has another version", false},
-	{access.ErrOldMembers, http.StatusConflict, "old_members", "Not all members support accounts", false},
-	{lock.ErrOldMembers, http.StatusConflict, "old_members", "Not all members can delete fences", false},
 	{access.ErrIssuerUnavailable, http.StatusServiceUnavailable, wire.CodeUnavailable, "The issuer of JWTs does not answer", true},
 	{access.ErrUnauthenticated, http.StatusUnauthorized, "unauthenticated", "The client has not proven its account", false},
 	{znode.ErrNoChildrenForEphemerals, http.StatusConflict, wire.CodeNotALock, "An ephemeral znode is in the lock's path", false},

@@ -38,8 +38,6 @@ func TestEveryErrorHasItsStatusAndCode(t *testing.T) {
 				b.locks.fail = fmt.Errorf("wrapped: %w", badInput("owner", "is bad", "fix it"))
 			case lock.ErrStaleToken:
 				path, body = "/v1/fences/a/check", `{"token":1}`
-			case lock.ErrOldMembers:
-				method, path = http.MethodDelete, "/v1/fences/a"
 			case barrier.ErrClosed:
 				path = "/v1/barriers/a/wait"
 			case barrier.ErrCountMismatch, barrier.ErrNotABarrier, barrier.ErrTooManyParticipants:
@@ -59,7 +57,7 @@ func TestEveryErrorHasItsStatusAndCode(t *testing.T) {
 				return // see TestElections
 			case errUnknownRoute, errWrongMethod:
 				return // see TestUnknownRoutes
-			case access.ErrUnauthenticated, access.ErrNoAccount, access.ErrOldMembers:
+			case access.ErrUnauthenticated, access.ErrNoAccount:
 				return // see TestEachRouteRefusesClientsWithoutTheRight
 			case access.ErrAccountChanged:
 				return // see the tests of conditional changes

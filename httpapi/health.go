@@ -10,6 +10,7 @@ import (
 type Health struct {
 	Quorum            bool   // the quorum has responded recently
 	CaughtUp          bool   // this member's copy of the data is recent enough to serve reads
+	Obstacle          string // why the cluster is too old for this member to begin serving; empty: it is not
 	StorageFull       bool   // the disk is nearly full, or the database too large: while this member leads, creates are rejected
 	SlowDisk          bool   // this member has given leadership to one with a faster disk, and its own is still slow
 	Late              bool   // this member has not confirmed for a second that its copy of the data is current
@@ -25,7 +26,7 @@ type Health struct {
 func (h *Health) reason() (reason string, ready bool) {
 	return health.Status{
 		Stalled: h.Stalled, Quorum: h.Quorum, LeaderUnreachable: h.LeaderUnreachable, CaughtUp: h.CaughtUp,
-		StorageFull: h.StorageFull, SlowDisk: h.SlowDisk,
+		Obstacle: h.Obstacle, StorageFull: h.StorageFull, SlowDisk: h.SlowDisk,
 	}.Reason()
 }
 
@@ -54,6 +55,7 @@ func (c *call) readyz() error {
 	o := c.beginObject()
 	o.str("status", state)
 	o.optStr("reason", reason)
+	o.optStr("fix", h.Obstacle)
 	o.flag("quorum", h.Quorum)
 	o.flag("caught_up", h.CaughtUp)
 	o.flag("storage_full", h.StorageFull)

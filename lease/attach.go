@@ -108,7 +108,7 @@ func (s *Sessions) move(ctx context.Context, id ID, owner znode.Owner, ttl time.
 		}
 	}
 	out, err := s.store.Do(ctx, &znode.Request{Session: id, Ops: []znode.Op{{
-		Kind: znode.OpAttachSession, Session: znode.Session{ID: id, Owner: owner, TTL: ttl, Origin: s.storedOrigin(origin)},
+		Kind: znode.OpAttachSession, Session: znode.Session{ID: id, Owner: owner, TTL: ttl, Origin: storedOrigin(origin)},
 	}}})
 	switch {
 	case err != nil:

@@ -20,17 +20,14 @@ func (s *Sessions) Liveness(ctx context.Context, ids []ID) (map[ID]Liveness, err
 	return s.store.Liveness(ctx, ids)
 }
 
-// storedOrigin returns the part of an origin that a session's record keeps: nothing before storage format 3.
-func (s *Sessions) storedOrigin(o znode.Origin) znode.Origin {
-	if o == (znode.Origin{}) || !s.store.SupportsAttempts() {
-		return znode.Origin{}
-	}
+// storedOrigin returns the part of an origin that a session's record keeps.
+func storedOrigin(o znode.Origin) znode.Origin {
 	o.Client = strings.ToValidUTF8(o.Client[:min(len(o.Client), maxClientBytes)], "?")
 	return o
 }
 
-// clientOf returns the protocol and the origin of a session's client. Before storage format 3, only the sessions of
-// ZooKeeper clients have an address, in a label.
+// clientOf returns the protocol and the origin of a session's client. A ZooKeeper client's record from an older
+// storage format has its address in a label.
 func clientOf(r *znode.Session) (protocol string, origin znode.Origin) {
 	if !r.FromZooKeeper() {
 		return r.Protocol.Name(), r.Origin

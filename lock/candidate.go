@@ -43,7 +43,7 @@ func (c *contenderData) encodeCandidate() ([]byte, error) {
 	if bare && c.Value != "" && c.Value[0] != '{' {
 		return []byte(c.Value), nil
 	}
-	// Without a protocol, members of earlier versions would take the data for a value.
+	// Data without a protocol counts as a value.
 	c.Election = c.Value == "" && c.Priority == 0 && c.Protocol != ""
 	return c.encode()
 }

@@ -2,7 +2,6 @@ package lock
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/lockkeeper/lockkeeper/lease"
@@ -26,9 +25,6 @@ func (l *Locker) CheckFence(ctx context.Context, name string, token Token) (Fenc
 	return l.changeFence(ctx, znode.OpFence, name, token)
 }
 
-// ErrOldMembers means that fences cannot be deleted yet, because the cluster uses a storage format before 3.
-var ErrOldMembers = errors.New("a member does not run, or has an earlier version, which cannot delete fences; start and upgrade all members")
-
 // DeleteFence deletes a fence, which then accepts any token again. It returns the fence as it was; the token is 0 if
 // there was none. Unless token is 0, it fails with a [*StaleTokenError] if the fence has seen a higher one.
 func (l *Locker) DeleteFence(ctx context.Context, name string, token Token) (Fence, error) {
@@ -37,9 +33,6 @@ func (l *Locker) DeleteFence(ctx context.Context, name string, token Token) (Fen
 	}
 	if token < 0 || token > maxToken {
 		return Fence{}, &lease.InputError{Field: "token", Problem: fmt.Sprintf("%d is not a token", token), Fix: "send the fence's highest token"}
-	}
-	if !l.store.SupportsAttempts() {
-		return Fence{}, ErrOldMembers
 	}
 	return l.changeFence(ctx, znode.OpDeleteFence, name, token)
 }

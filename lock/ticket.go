@@ -37,8 +37,7 @@ func cutEntryFromTicket(text string) (rest, entry string, found bool) {
 	return text[:end], text[end+1:], true
 }
 
-// decodeTicket decodes a ticket without an entry. The session is 0 for a ticket from an earlier version of
-// Lockkeeper, because such a ticket has no session.
+// decodeTicket decodes a ticket without an entry.
 func decodeTicket(text string) (token Token, path string, session lease.ID, err error) {
 	number, rest, found := strings.Cut(text, ".")
 	if !found {
@@ -48,15 +47,13 @@ func decodeTicket(text string) (token Token, path string, session lease.ID, err 
 	if err != nil || n <= 0 {
 		return 0, "", 0, misplacedPartError(number, "token")
 	}
-	encoded, id, hasSession := strings.Cut(rest, ".")
+	encoded, id, _ := strings.Cut(rest, ".")
 	raw, err := base64.RawURLEncoding.DecodeString(encoded)
 	if err != nil {
 		return 0, "", 0, badTicketError("has %.40q in place of its znode (%v)", encoded, err)
 	}
-	if hasSession {
-		if session, err = lease.ParseID("ticket", id); err != nil {
-			return 0, "", 0, misplacedPartError(id, "session")
-		}
+	if session, err = lease.ParseID("ticket", id); err != nil {
+		return 0, "", 0, misplacedPartError(id, "session")
 	}
 	return Token(n), string(raw), session, nil
 }
@@ -70,9 +67,8 @@ func TicketName(text string) string {
 	return nameOf(a)
 }
 
-// TicketSession returns the session of a ticket's waiter or hold. It returns 0 if text is not a ticket, or if an
-// earlier version of Lockkeeper has made it. [Locker.Await] and [Locker.Leave] find only a waiter or hold of this
-// session.
+// TicketSession returns the session of a ticket's waiter or hold. It returns 0 if text is not a ticket.
+// [Locker.Await] and [Locker.Leave] find only a waiter or hold of this session.
 func TicketSession(text string) lease.ID {
 	a, err := parseTicket(text)
 	if err != nil {
@@ -105,7 +101,7 @@ func parseTicket(text string) (*attempt.Contender, error) {
 	semaphore, inSemaphore := znode.SemaphoreOf(dir)
 	_, inQueue := znode.QueueSequence(name)
 	switch {
-	case inSemaphore && session != 0 && attempt.IsPermitName(name):
+	case inSemaphore && attempt.IsPermitName(name):
 		a.Kind, a.Dir = attempt.Permits, znode.SemaphoreLeases(semaphore)
 	case !inQueue:
 		return nil, badTicketError("names the znode %.200q, which is not in a queue", path)

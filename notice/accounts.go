@@ -6,7 +6,7 @@ import "fmt"
 const fullPercent = 80
 
 // allNames is the wildcard for the names of all locks. As the only name of a notice, it hides the notice from clients
-// that may read only some names. Members of earlier versions, which pass the notice on, apply this rule too.
+// that may read only some names.
 const allNames = "*"
 
 // Shares describes how much of --account-share the accounts use.

@@ -94,6 +94,17 @@ func leaderStalled(m *Measurements) []Notice {
 	}}
 }
 
+func oldMembers(m *Measurements) (found []Notice) {
+	for _, name := range m.OldMembers {
+		found = append(found, Notice{
+			Kind: OldMember, Member: name, subject: name,
+			Text: fmt.Sprintf("%s is older than version 0.11.0, so it must not run beside %s.", name, m.Member),
+			Fix:  fmt.Sprintf("Stop %s, and install the version of %s on it. While it runs, no new member becomes ready.", name, m.Member),
+		})
+	}
+	return found
+}
+
 // Moved returns how far the wall clock has jumped between its readings before and after. boot is the time between
 // these readings by a clock that is never set.
 func Moved(before, after time.Time, boot time.Duration) time.Duration {

@@ -30,14 +30,15 @@ const (
 	IssuerFailed    Kind = "issuer_failed"    // a member gets no keys from the issuer of JWTs
 	RecipeMismatch  Kind = "recipe_mismatch"  // a ZooKeeper client's recipe does not wait for another client of the same lock
 	AccountShare    Kind = "account_share"    // an account has nearly used up its share of the storage or of the sessions
+	OldMember       Kind = "old_member"       // a member's version is too old to run beside this one
 	JobFailed       Kind = "job_failed"       // scheduled jobs have failed, hung, died or lost their locks
 	JobOverdue      Kind = "job_overdue"      // scheduled jobs have not succeeded as often as expected
 )
 
 // kinds has all kinds, the most serious first.
 var kinds = [...]Kind{
-	RecipeMismatch, LeaderStalled, LeaderChanges, DiskSlow, ElectionTimeout, MemberPaused, Certificate, IssuerFailed, AccountShare,
-	JobFailed, JobOverdue, KeepAliveLate, HoldLong, WaitLong, ClockJump,
+	RecipeMismatch, OldMember, LeaderStalled, LeaderChanges, DiskSlow, ElectionTimeout, MemberPaused, Certificate, IssuerFailed,
+	AccountShare, JobFailed, JobOverdue, KeepAliveLate, HoldLong, WaitLong, ClockJump,
 }
 
 // Kinds returns all kinds, the most serious first.

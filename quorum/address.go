@@ -48,7 +48,6 @@ func (c *Config) resolve() (*resolvedConfig, error) {
 	r := &resolvedConfig{Config: *c, dialer: memberhttp.NewDialer(), start: newStartGate()}
 	log := cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	r.Logger, r.etcdLog = log.With("component", "quorum", "member", c.Name), log.With("component", "etcd", "member", c.Name)
-	r.Formats = cmp.Or[Formats](c.Formats, anyFormat{})
 	r.Heartbeat = cmp.Or(c.Heartbeat, DefaultHeartbeat)
 	r.Election = cmp.Or(c.Election, DefaultElection)
 	r.CompactEvery = cmp.Or(c.CompactEvery, DefaultCompactEvery)

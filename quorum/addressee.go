@@ -30,7 +30,7 @@ var (
 	errForeignMember = fmt.Errorf("%w, for another cluster", errOtherMember)
 )
 
-// addresseeKey is the key of an addressee in gRPC's metadata. Members up to version 0.5.0 neither send nor check it.
+// addresseeKey is the key of an addressee in gRPC's metadata.
 const addresseeKey = "lockkeeper-addressee"
 
 // An addressee is the id, in hexadecimal, of the member that may answer the calls on a connection to a client listener.

@@ -30,7 +30,7 @@ const maxFoundingBytes = 64 << 10
 type foundingQuestion struct {
 	founding.Question
 	From           string `json:"from"`            // the sender's name
-	To             string `json:"to"`              // the addressee's name; empty up to version 0.5.0
+	To             string `json:"to"`              // the addressee's name
 	InitialCluster string `json:"initial_cluster"` // in etcd's notation
 }
 
@@ -54,7 +54,7 @@ func (f *founder) handleQuestion(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, fmt.Sprintf("it has another --initial-cluster: %s", f.memberList), http.StatusConflict)
 		return
 	}
-	if q.To != "" && q.To != f.Name {
+	if q.To != f.Name {
 		w.Header().Set("Connection", "close") // so that the next question looks up the name again
 		http.Error(w, fmt.Sprintf("the member %s answers at its address", f.Name), http.StatusMisdirectedRequest)
 		return

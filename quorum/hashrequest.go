@@ -32,8 +32,8 @@ type hashReply struct {
 // A hashRequest is a way to ask a member for a hash.
 type hashRequest func(peerLink, context.Context, hashRange) (hashReply, error)
 
-// viewHash asks the member to hash a view, which does not disturb it. It falls back to etcdHash for members up to version
-// 0.6.0, and if only the peer listener answers: etcd serves the client listener only after its first contact with a quorum.
+// viewHash asks the member to hash a view, which does not disturb it. It falls back to etcdHash if only the peer
+// listener answers: etcd serves the client listener only after its first contact with a quorum.
 func (l peerLink) viewHash(ctx context.Context, want hashRange) (hashReply, error) {
 	reply, err := l.callHash(ctx, want)
 	if status.Code(err) == codes.Unavailable { // a pause or a broken connection is no reason to stall the member
@@ -41,7 +41,7 @@ func (l peerLink) viewHash(ctx context.Context, want hashRange) (hashReply, erro
 			reply, err = l.callHash(ctx, want)
 		}
 	}
-	if code := status.Code(err); code == codes.Unimplemented || code == codes.Unavailable || errors.Is(err, ErrNoMember) {
+	if status.Code(err) == codes.Unavailable || errors.Is(err, ErrNoMember) {
 		return l.etcdHash(ctx, want)
 	}
 	return reply, err

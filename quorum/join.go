@@ -2,7 +2,6 @@ package quorum
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -33,8 +32,7 @@ const (
 	hashMethod    = "Hash"    // see hashRange
 )
 
-// A joinRequest asks a member to add the sender to its cluster. Members of older versions send and read
-// only the first two fields.
+// A joinRequest asks a member to add the sender to its cluster.
 type joinRequest struct {
 	Name           string `json:"name"`
 	PeerURL        string `json:"peer_url"`
@@ -99,8 +97,9 @@ func (m *Member) handleJoin(ctx context.Context, body []byte) (*joinReply, error
 	if err != nil || req.Name == "" {
 		return nil, status.Errorf(codes.InvalidArgument, "join request without a name or a valid peer URL: name %q, peer URL %q", req.Name, req.PeerURL)
 	}
-	if err := m.checkJoinFormat(ctx, req); err != nil {
-		return nil, err
+	if req.Format < m.cfg.Format {
+		return nil, status.Errorf(codes.InvalidArgument,
+			"the member's version is too old: the cluster uses format %d; install the version of the other members", m.cfg.Format)
 	}
 	return m.addOrReadmit(ctx, req, urls)
 }
@@ -184,9 +183,6 @@ func (m *Member) readmitLearner(ctx context.Context, req joinRequest, urls types
 // claimLearner reports whether the learner with that id belongs to the data directory. A learner
 // belongs to the first directory for which claimLearner is called.
 func (m *Member) claimLearner(ctx context.Context, id types.ID, directory string) (bool, error) {
-	if directory == "" { // a member of an older version sends none, and gets a new id each time it asks
-		directory = rand.Text()
-	}
 	key := learnerPrefix + id.String()
 	res, err := m.Txn(ctx, Txn{Guards: []Guard{ModRevisionIs(key, 0)}, Ops: []Op{{Key: key, Value: []byte(directory)}}})
 	if err != nil || res.Committed {
@@ -234,7 +230,7 @@ func (r *resolvedConfig) requestJoin(ctx context.Context, rec *foundingRecord) (
 // requestJoinFrom asks one member after the other to add this member, until one does or returns a
 // permanent error. members must not be empty.
 func (r *resolvedConfig) requestJoinFrom(ctx context.Context, members []*url.URL, req joinRequest) (*joinReply, error) {
-	req.Format = r.Formats.NewestFormat()
+	req.Format = r.Format
 	var errs []error
 	for _, address := range members {
 		if err := r.checkPeers(ctx, address); err != nil {

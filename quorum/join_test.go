@@ -110,3 +110,14 @@ func TestJoinEndsWithContext(t *testing.T) {
 		t.Errorf("Start = %v; want the end of the context and the address that it asked", err)
 	}
 }
+
+func TestMemberThatReadsAnOlderFormatCannotJoin(t *testing.T) {
+	t.Parallel()
+	cfg, joining := quorumtest.Config(t, "m1"), quorumtest.Config(t, "m2")
+	cfg.Format, joining.Format, joining.Join = 3, 2, cfg.ClientURL
+	m := quorumtest.Start(t, cfg)
+	quorumtest.WaitReady(t, m)
+	if _, err := quorum.Start(t.Context(), joining); err == nil || !strings.Contains(err.Error(), "too old") || len(m.Members()) != 1 {
+		t.Fatalf("Start = %v, and the cluster has %d members; want a refusal and one member", err, len(m.Members()))
+	}
+}

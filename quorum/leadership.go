@@ -55,7 +55,7 @@ func (m *Member) TransferLeadership(ctx context.Context) error {
 	if !m.IsLeader() {
 		return nil
 	}
-	others := slices.DeleteFunc(m.Members(), func(info MemberInfo) bool { return !m.maySucceed(m.ID(), info) })
+	others := slices.DeleteFunc(m.Members(), func(info MemberInfo) bool { return !maySucceed(m.ID(), info) })
 	if len(others) == 0 {
 		return ErrNoOtherVoter
 	}
@@ -81,9 +81,6 @@ func (m *Member) TransferLeadershipTo(ctx context.Context, id uint64) error {
 	}
 	if to.Learner {
 		return fmt.Errorf("%w: %s is a learner", ErrCannotLead, to.label())
-	}
-	if err := m.cfg.Formats.CheckMember(id); err != nil {
-		return fmt.Errorf("%w: %s: %w", ErrCannotLead, to.label(), err)
 	}
 	if m.Leader() == id {
 		return nil
@@ -111,7 +108,7 @@ func (m *Member) passLeadership(leader uint64, candidates iter.Seq[MemberInfo], 
 		if replaced() { // a transfer would depose the new leader
 			return nil
 		}
-		if !m.maySucceed(leader, to) {
+		if !maySucceed(leader, to) {
 			continue
 		}
 		if err = transfer(to); err == nil || replaced() {
@@ -121,9 +118,9 @@ func (m *Member) passLeadership(leader uint64, candidates iter.Seq[MemberInfo], 
 	return err
 }
 
-// maySucceed reports whether a member is a voter other than leader, and can read the data.
-func (m *Member) maySucceed(leader uint64, info MemberInfo) bool {
-	return info.ID != leader && !info.Learner && info.Started && m.cfg.Formats.CheckMember(info.ID) == nil
+// maySucceed reports whether a member is a voter other than leader.
+func maySucceed(leader uint64, info MemberInfo) bool {
+	return info.ID != leader && !info.Learner && info.Started
 }
 
 // tryMoveLeader calls MoveLeader, but waits no longer than raft tries the transfer: an election timeout.

@@ -134,9 +134,6 @@ func (m *Member) PromoteMember(ctx context.Context, id uint64, force bool) error
 	if !learner.Learner {
 		return fmt.Errorf("promote %s: %w", learner.label(), ErrNotLearner)
 	}
-	if err := m.cfg.Formats.CheckMember(id); err != nil {
-		return fmt.Errorf("promote %s: %w: %w", learner.label(), ErrLearnerBehind, err)
-	}
 	if _, err := m.checkQuorum(ctx, "promoting "+learner.label(), append(voters, learner), force); err != nil {
 		return err
 	}

@@ -11,13 +11,9 @@ import (
 	"net/url"
 	"slices"
 	"sync"
-
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 )
 
-var errHangUp = errors.New("it closes the connection after the TLS handshake: if its version is 0.6.0 or earlier, upgrade it, " +
-	"or add the address from which this member connects to this member's certificate")
+var errHangUp = errors.New("it closes the connection after the TLS handshake; check its log")
 
 // sendToPeer sends req to a peer listener. Its error may wrap errHangUp.
 func sendToPeer(transport *http.Transport, req *http.Request) (*http.Response, error) {
@@ -54,9 +50,6 @@ func pingPeer(ctx context.Context, transport *http.Transport, address string) er
 // closes its connections, or none answers. Adding this member would then leave a learner that blocks other additions.
 func (r *resolvedConfig) checkPeers(ctx context.Context, address *url.URL) error {
 	cluster, err := r.callMember(ctx, address, membersMethod, joinRequest{})
-	if status.Code(err) == codes.Unimplemented { // version 0.1.0
-		return nil
-	}
 	if err != nil {
 		return err
 	}

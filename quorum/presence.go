@@ -129,7 +129,7 @@ func (m *Member) sayGoodbye(ctx context.Context) {
 			continue
 		}
 		if address, err := url.Parse(info.ClientURLs[0]); err == nil {
-			// The call fails if that member is down or has an earlier version.
+			// The call fails if that member is down.
 			wg.Go(func() { _, _ = m.cfg.callMember(ctx, address, goodbyeMethod, joinRequest{Name: m.Name()}) })
 		}
 	}

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -20,7 +19,7 @@ func (m *member) drainContext(d time.Duration) (context.Context, context.CancelF
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	m.wg.Go(func() {
 		select {
-		case <-cmp.Or(m.cfg.Hurry, m.cfg.ForceStop):
+		case <-m.cfg.ForceStop:
 			cancel()
 		case <-ctx.Done():
 		}

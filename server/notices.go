@@ -109,6 +109,9 @@ func (w *noticeWatch) update(now time.Time, boot time.Duration) {
 	if name := m.stalledLeader.Swap(nil); name != nil {
 		values.StalledLeader = *name
 	}
+	for _, old := range m.store.OldMembers() {
+		values.OldMembers = append(values.OldMembers, old.Name)
+	}
 	values.Mismatches = m.mismatches.Found(boot)
 	for id, r := range others {
 		if names[id] != "" && r.Fsync > 0 {

@@ -17,6 +17,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/openfiles"
 	"github.com/lockkeeper/lockkeeper/quorum"
 	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/store/record"
 )
 
 // A startupProbes answers health probes and serves the web console on the HTTP listeners while the member waits for
@@ -47,7 +48,7 @@ func (m *member) startQuorum(ctx context.Context) (*quorum.Member, error) {
 	cfg.PeerTLS, cfg.ClientTLS = m.certificates.forQuorum(), m.certificates.forQuorum()
 	cfg.FoundAnyway, cfg.OnWaiting = m.cfg.FoundAnyway, probes.setAwaited
 	cfg.Register, cfg.ServicePrefix = m.store.RegisterForwarding, []string{store.ForwardServiceName}
-	cfg.Formats = m.store
+	cfg.Format = int(record.NewestFormat)
 	q, err := quorum.Start(ctx, cfg)
 	if err = errors.Join(err, probes.close()); err != nil {
 		return q, fmt.Errorf("quorum: %w", err)

@@ -130,7 +130,6 @@ func TestValidateNamesTheFlagToChange(t *testing.T) {
 		{"ZooKeeper timeout too short", func(c *Config) { c.ZooKeeper.MinSessionTimeout = time.Second }, "zookeeper-min-session-timeout"},
 		{"ZooKeeper buffer too large", func(c *Config) { c.ZooKeeper.MaxBufferBytes = 1 << 30 }, "zookeeper-max-buffer-bytes"},
 		{"negative number of ZooKeeper connections", func(c *Config) { c.ZooKeeper.MaxClientCnxns = -1 }, "zookeeper-max-client-cnxns"},
-		{"unknown word in the deprecated field", func(c *Config) { c.ZooKeeper.Words = "what" }, "zookeeper-4lw-whitelist"},
 		{"unknown four-letter word", func(c *Config) { c.ZooKeeper.FourLetterWords = "ruok,what" }, "zookeeper-4lw-whitelist"},
 		{"negative free disk space", func(c *Config) { c.Limits.MinFreeDisk = -1 }, "min-free-disk"},
 	} {

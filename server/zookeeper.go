@@ -38,9 +38,6 @@ type ZooKeeper struct {
 	MaxAuthBytes       int // --zookeeper-max-auth-bytes: maximum size of the credentials of one connection
 	MaxWatchBytes      int // --zookeeper-max-watch-bytes: maximum memory for the watches of one connection
 	MaxTotalWatchBytes int // --zookeeper-max-total-watch-bytes: maximum memory for the watches of all connections
-
-	// Deprecated: Use FourLetterWords, which this field replaces unless it is empty.
-	Words string
 }
 
 // DefaultZooKeeper returns the settings of [DefaultConfig].
@@ -83,7 +80,7 @@ func (z *ZooKeeper) validate(bad addProblem) {
 		bad("zookeeper-min-session-timeout", "%v and --zookeeper-max-session-timeout %v must be from %v to %v, and the minimum not above the maximum",
 			z.MinSessionTimeout, z.MaxSessionTimeout, lease.MinTTL, lease.MaxTTL)
 	}
-	if _, err := zkapi.ParseFourLetterWords(cmp.Or(z.Words, z.FourLetterWords)); err != nil {
+	if _, err := zkapi.ParseFourLetterWords(z.FourLetterWords); err != nil {
 		bad("zookeeper-4lw-whitelist", "%w", err)
 	}
 }
@@ -154,7 +151,7 @@ func (m *member) zkConfig() (zkapi.Config, error) {
 	if err != nil {
 		return zkapi.Config{}, err
 	}
-	words, err := zkapi.ParseFourLetterWords(cmp.Or(z.Words, z.FourLetterWords))
+	words, err := zkapi.ParseFourLetterWords(z.FourLetterWords)
 	if err != nil {
 		return zkapi.Config{}, err
 	}

@@ -81,11 +81,7 @@ func (s *Store) canTakeRequests() bool {
 
 // updateLeadership reports to the writer whether this member leads. With a tree that it does not trust, it never does.
 func (s *Store) updateLeadership(now time.Duration) {
-	leads := s.ctx.Err() == nil && s.q.IsLeader() && isClosed(s.trusted)
-	if leads && s.foundersDeadline == 0 {
-		s.foundersDeadline = now + foundersTimeout
-	}
-	s.writer.SetLeading(now, leads && !s.awaitsFounders(now))
+	s.writer.SetLeading(now, s.ctx.Err() == nil && s.q.IsLeader() && isClosed(s.trusted))
 }
 
 // sendLocal passes one message from the forwarder to this member's own writer. It returns false if there is

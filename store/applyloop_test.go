@@ -30,7 +30,7 @@ func newStoreWithoutLoops(t *testing.T, q *quorum.Member, observers ...Observer)
 	s.forwarder = replication.NewForwarder(s.self, 1, rule.All)
 	s.writer = replication.NewWriter(replication.WriterConfig{
 		Self: s.self, Replica: s.replica, Tracker: deadline.New(rule.All), NewIdentity: newIdentity, WallClock: wallClock,
-		Format: s.commonFormat, CheckpointEvery: time.Hour,
+		CheckpointEvery: time.Hour,
 	})
 	t.Cleanup(s.Close)
 	return s

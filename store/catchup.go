@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -18,7 +19,7 @@ import (
 var errBehind = errors.New("this member has not caught up with the quorum yet")
 
 // CaughtUp reports whether the tree has reached the revision that the quorum had when the tree was
-// loaded, and has the cluster's id and storage format.
+// loaded, and has the cluster's id. It stays false in a cluster that is too old.
 func (s *Store) CaughtUp() bool { return isClosed(s.catchUp.reached()) }
 
 // catchUpTimeout is how long a request waits for a member to catch up. After that, its client should
@@ -42,16 +43,17 @@ func (s *Store) AwaitCaughtUp(ctx context.Context) error {
 	case <-s.ctx.Done():
 		return ErrClosed
 	case <-ctx.Done():
+		if obstacle := *s.obstacle.Load(); obstacle != "" {
+			return fmt.Errorf("%w: %s", ErrUnavailable, obstacle)
+		}
 		return errors.Join(ErrUnavailable, errBehind, context.Cause(ctx))
 	}
 }
 
-// awaitQuorumRevision waits until the tree has caught up and then calls setCaughtUp. In a new cluster, it also waits for
-// the cluster's id: a client that has connected without one could later move to another cluster. In a restored one,
-// it waits for the storage format, which decides whether a request records its attempt.
+// awaitQuorumRevision waits until the tree has caught up and this member may serve, and then calls setCaughtUp.
 func (s *Store) awaitQuorumRevision(setCaughtUp func()) {
 	for s.ctx.Err() == nil {
-		if s.Sync(s.ctx) == nil && s.formatChosen() {
+		if s.Sync(s.ctx) == nil && s.admit() {
 			setCaughtUp()
 			return
 		}

@@ -26,7 +26,7 @@ var errStreamReplaced = errors.New("this member opens another stream")
 // this member's requests and keepalives.
 func (s *Store) connectLoop() {
 	select {
-	case <-s.trusted:
+	case <-s.admitted:
 	case <-s.ctx.Done():
 	}
 	warned, led := false, false
@@ -71,7 +71,7 @@ func (s *Store) connectLoop() {
 // then.
 func (s *Store) LeaderSilent() bool {
 	leader := s.q.Leader()
-	return leader != 0 && leader != s.self && isClosed(s.trusted) && clock.Boot()-time.Duration(s.leaderAnswered.Load()) > quorum.SilentAfter
+	return leader != 0 && leader != s.self && isClosed(s.admitted) && clock.Boot()-time.Duration(s.leaderAnswered.Load()) > quorum.SilentAfter
 }
 
 // connectLocal opens the stream to this member's own writer and waits until it ends.

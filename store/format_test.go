@@ -1,127 +1,101 @@
 package store_test
 
 import (
-	"log/slog"
-	"regexp"
-	"slices"
+	"context"
+	"errors"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/quorum"
+	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/store/record"
+	"github.com/lockkeeper/lockkeeper/znode"
 )
 
-// The late founder has five seconds to register.
-func TestTimedNewClusterBeginsInTheNewestFormat(t *testing.T) {
-	t.Parallel()
-	formats := startWithLateFollower(t, func(q *quorum.Member, _ *quorumtest.LogBuffer) bool {
-		return q.Revision() >= 3 // the other two have registered
-	})
-	if slices.ContainsFunc(formats, func(f record.Format) bool { return f != record.NewestFormat }) {
-		t.Errorf("the leaders served in the formats %v; want only %d", formats, record.NewestFormat)
+// otherMember is the id under which these tests register a member.
+const otherMember = 7
+
+// mustWrite commits op, and waits until the member's tree shows it.
+func mustWrite(t *testing.T, m *membertest.Member, op quorum.Op) {
+	t.Helper()
+	_, err := m.Quorum.Txn(t.Context(), quorum.Txn{Ops: []quorum.Op{op}})
+	if err = errors.Join(err, m.Store.Sync(t.Context())); err != nil {
+		t.Fatal(err)
 	}
 }
 
-func TestNewClusterStartsWithoutAFounder(t *testing.T) {
+func register(t *testing.T, m *membertest.Member, r record.Registration) {
+	t.Helper()
+	mustWrite(t, m, quorum.Op{Key: record.RegistrationKey(otherMember), Value: record.AppendRegistration(nil, r)})
+}
+
+func TestOldMembersAreRecognizedByVersionOrFormat(t *testing.T) {
 	t.Parallel()
-	formats := startWithLateFollower(t, func(_ *quorum.Member, log *quorumtest.LogBuffer) bool {
-		return strings.Contains(log.String(), "serving as leader")
-	})
-	if formats[0] != record.Format2 {
-		t.Errorf("the leaders served in the formats %v; want 2 first, which every founder reads", formats)
+	m := membertest.Start(t, 1)[0]
+	for _, tt := range []struct {
+		version string
+		format  record.Format
+		old     bool
+	}{
+		{"dev", 0, true},
+		{"91e8994", 2, true},
+		{"v0.3.0", 3, true},
+		{"v0.10.0", 3, true},
+		{"v0.11.0", 3, false},
+		{"v0.11.0-acme", 3, false},
+		{"v1.2.0", 4, false},
+		{"dev", 3, false},
+		{"v0.0.0-20270101120000-0123456789ab", 3, false},
+	} {
+		register(t, m, record.Registration{Version: tt.version, Format: tt.format})
+		if old := len(m.Store.OldMembers()) > 0; old != tt.old {
+			t.Errorf("version %q with format %d is old: %t; want %t", tt.version, tt.format, old, tt.old)
+		}
 	}
 }
 
-// startWithLateFollower starts three members. One follower opens its store, and so registers, only when mayOpen returns true.
-// The result has the storage format of each takeover until all members show the newest.
-func startWithLateFollower(t *testing.T, mayOpen func(*quorum.Member, *quorumtest.LogBuffer) bool) (formats []record.Format) {
-	t.Helper()
-	var log quorumtest.LogBuffer
-	var chosen atomic.Bool
-	members := membertest.Start(t, 3, func(c *membertest.Config) {
-		c.Store.Logger = slog.New(slog.NewTextHandler(&log, nil))
-		c.BeforeStore = func(q *quorum.Member) {
-			if !q.IsLeader() && chosen.CompareAndSwap(false, true) {
-				quorumtest.Eventually(t, "the late follower's turn", func() bool { return mayOpen(q, &log) })
-			}
-		}
+func TestMemberDoesNotBeginToServeBesideAnOldOne(t *testing.T) {
+	t.Parallel()
+	m := membertest.Start(t, 1)[0]
+	register(t, m, record.Registration{Name: "forgotten", Version: "v0.10.0", Format: record.Format3})
+	mustDo(t, m, create("/before")) // it serves already
+
+	m.Restart()
+	quorumtest.Eventually(t, "the member names the old one", func() bool {
+		reason, _ := m.Store.Health().Reason()
+		return reason == "old_cluster" && strings.Contains(m.Store.Health().Obstacle, "forgotten")
 	})
-	takeover := regexp.MustCompile(`serving as leader.* format=(\d)`)
-	quorumtest.Eventually(t, "a takeover in the newest format", func() bool {
-		formats = nil
-		for _, found := range takeover.FindAllStringSubmatch(log.String(), -1) {
-			formats = append(formats, record.Format(found[1][0]-'0'))
-		}
-		return slices.Contains(formats, record.NewestFormat)
-	})
-	membertest.CheckSameTrees(t, members...)
-	return formats
+	if err := m.Store.AwaitCaughtUp(t.Context()); !errors.Is(err, store.ErrUnavailable) || !strings.Contains(err.Error(), "forgotten") {
+		t.Errorf("AwaitCaughtUp = %v; want ErrUnavailable with the old member's name", err)
+	}
+	// ZooKeeper's clients do not wait for that.
+	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+	defer cancel()
+	if _, err := m.Store.Do(ctx, create("/meanwhile")); !errors.Is(err, store.ErrUnavailable) {
+		t.Errorf("Do = %v; want ErrUnavailable", err)
+	}
+
+	mustWrite(t, m, quorum.Op{Key: record.RegistrationKey(otherMember), Delete: true})
+	quorumtest.Eventually(t, "the member is ready", func() bool { _, ready := m.Store.Health().Reason(); return ready })
+	mustDo(t, m, create("/afterwards"))
 }
 
-// restoreThree returns three closed members with restored data.
-func restoreThree(t *testing.T) []*membertest.Member {
-	t.Helper()
+func TestRestoreKeepsWhatSessionsKnowAboutTheirClients(t *testing.T) {
+	t.Parallel()
 	var configs []quorum.Config
-	members := membertest.Start(t, 3, func(c *membertest.Config) { configs = append(configs, c.Quorum) })
+	members := membertest.Start(t, 1, func(c *membertest.Config) { configs = append(configs, c.Quorum) })
+	m := members[0]
+	want := znode.Session{ID: 9, TTL: time.Hour, Protocol: znode.REST, Origin: znode.Origin{Address: "192.0.2.7:1", Client: "curl"}}
+	mustDo(t, m, &znode.Request{Ops: []znode.Op{{Kind: znode.OpOpenSession, Session: want}}})
 	restoreAll(t, members, configs)
-	return members
-}
-
-func TestRestoredClusterServesInFormat3WithoutItsLastMember(t *testing.T) {
-	t.Parallel()
-	members := restoreThree(t)
-	began := time.Now()
-	membertest.RestartAll(t, members[:2])
-	for _, m := range members[:2] {
-		quorumtest.Eventually(t, "the member accepts clients", m.Store.CaughtUp)
-		if !m.Store.SupportsAttempts() {
-			t.Errorf("%s accepts clients before the cluster uses format 3", m.Name())
+	m.Restart()
+	awaitServing(t, m)
+	m.Store.View(func(tree *znode.Tree, _ int64) {
+		if s, ok := tree.Session(want.ID); !ok || s.Protocol != want.Protocol || s.Origin != want.Origin {
+			t.Errorf("the restored session is %+v; want %+v", s, want)
 		}
-	}
-	if waited := time.Since(began); waited < 5*time.Second {
-		t.Errorf("the leader has waited %v for the last member's registration; want five seconds", waited)
-	}
-	mustDo(t, members[0], create("/a"))
-	members[2].Restart()
-	membertest.CheckSameTrees(t, members...)
-}
-
-func TestRestoredClusterKeepsTheFormatOfARegisteredMember(t *testing.T) {
-	t.Parallel()
-	for version, reads := range map[string]record.Format{"0.1.0": 0, "0.2.0": record.Format2} {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			members := restoreThree(t)
-			restartBesideOldMember(t, members[:2], members[2], reads)
-			s := members[0].Store
-			quorumtest.Eventually(t, "the member accepts clients", s.CaughtUp)
-			if s.SupportsAttempts() || s.SupportsAccounts() != (reads == record.Format2) {
-				t.Errorf("accounts: %t, attempts: %t; want the format that %s reads", s.SupportsAccounts(), s.SupportsAttempts(), version)
-			}
-		})
-	}
-}
-
-// restartBesideOldMember restarts members. Before their stores open, it registers old as a member that reads this format.
-func restartBesideOldMember(t *testing.T, members []*membertest.Member, old *membertest.Member, reads record.Format) {
-	t.Helper()
-	register := func(q *quorum.Member) {
-		all := q.Members()
-		id := all[slices.IndexFunc(all, func(m quorum.MemberInfo) bool { return m.Name == old.Name() })].ID
-		op := quorum.Op{Key: record.RegistrationKey(id), Value: record.AppendRegistration(nil, record.Registration{Format: reads})}
-		quorumtest.Eventually(t, "the old member's registration", func() bool {
-			_, err := q.Txn(t.Context(), quorum.Txn{Ops: []quorum.Op{op}})
-			return err == nil
-		})
-	}
-	var wg sync.WaitGroup
-	for _, m := range members {
-		wg.Go(func() { m.Restart(func(c *membertest.Config) { c.BeforeStore = register }) })
-	}
-	wg.Wait()
+	})
 }

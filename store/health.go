@@ -83,6 +83,9 @@ func (s *Store) logVerdict(last, v health.Verdict) {
 	if reason, ready := v.Reason(); reason != before {
 		s.log.Info("this member's health has changed", "ready", ready, "reason", reason, "before", before)
 	}
+	if v.Obstacle != "" && v.Obstacle != last.Obstacle {
+		s.log.Info("this member serves no clients yet", "detail", v.Obstacle)
+	}
 	switch {
 	case v.Stalled && !last.Stalled:
 		s.log.Warn("this member makes no progress; check its disk, and restart it if this lasts", "part", v.Part, "waited", v.Waited)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -168,7 +167,6 @@ func TestSlowReadIndexCausesNoTakeover(t *testing.T) {
 	})
 	leader := membertest.WaitLeader(t, members...)
 	session := membertest.OpenSession(t, leader)
-	quorumtest.Eventually(t, "no takeover is due for the format", leader.Store.SupportsAttempts)
 	mustDo(t, leader, create("/before"))
 	epoch := leader.Store.Epoch()
 

@@ -25,7 +25,6 @@ const (
 var (
 	errNoLeader     = errors.New("this member knows no leader, and only the leader receives keepalives")
 	errLeaderSilent = errors.New("the leader does not answer, or has no quorum")
-	errLeaderTooOld = errors.New("the leader runs a version that does not report keepalives")
 )
 
 // Liveness asks the leader about the keepalives of sessions. The result omits sessions that the leader does not have.
@@ -54,9 +53,6 @@ func (s *Store) remoteLiveness(ctx context.Context, ids []znode.SessionID) (map[
 	}
 	var answer wrapperspb.BytesValue
 	err = conn.Invoke(ctx, "/"+ForwardServiceName+"/"+livenessMethod, wrapperspb.Bytes(question), &answer)
-	if status.Code(err) == codes.Unimplemented {
-		return nil, errLeaderTooOld
-	}
 	var found map[znode.SessionID]deadline.Liveness
 	if err != nil || json.Unmarshal(answer.Value, &found) != nil {
 		return nil, errLeaderSilent

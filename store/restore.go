@@ -21,7 +21,7 @@ type SnapshotSummary struct {
 	Cluster  uint64      // the cluster's id; 0: the cluster never had a leader
 	Epoch    uint64      // of the last takeover or restore
 	Revision int64       // of the log
-	Tree     *znode.Tree // read-only; RestoreOps removes the accounts and protocols of its sessions
+	Tree     *znode.Tree // read-only
 
 	replica *replication.Replica
 }
@@ -45,8 +45,7 @@ func Summarize(ctx context.Context, f *quorum.SnapshotFile) (*SnapshotSummary, e
 }
 
 // RestoreOps returns the operations that prepare the snapshot's keys for a new cluster, and the new epoch.
-// They turn the data into storage format 1, which all versions can read, unless a session was imported from
-// ZooKeeper: only format 3 has such sessions. They raise the epoch by times *
+// They write the newest storage format, whatever the snapshot's is. They raise the epoch by times *
 // RestoreEpochs and delete the registrations of the old members. times is 1 for the first restore of a
 // snapshot, 2 for the second and so on, so that no two restored clusters issue the same tokens. Sessions are kept:
 // after the first takeover, those whose clients do not return expire.
@@ -55,15 +54,10 @@ func (s *SnapshotSummary) RestoreOps(times int64) (ops []quorum.Op, epoch uint64
 	if times < 1 || epoch+RestoreEpochs >= replication.MaxEpoch {
 		return nil, 0, fmt.Errorf("cannot raise epoch %d for %d restores: the result must stay below %d", s.Epoch, times, replication.MaxEpoch-RestoreEpochs)
 	}
-	ops, format := s.replica.CompleteTable(), record.Format1
-	if s.hasImportedSession() {
-		format = record.Format3
-		ops = slices.DeleteFunc(ops, func(op quorum.Op) bool { return op.Key == record.MarkerKey })
-		ops = append(ops, quorum.Op{Key: record.MarkerKey, Value: record.AppendMarker(nil, record.Marker{})}) // the table is complete
-	}
-	ops = append(ops,
+	guard := record.Guard{Format: record.NewestFormat, Epoch: epoch, Zxid: int64(epoch) * replication.ZxidsPerEpoch}
+	ops = append(s.replica.CompleteTable(),
 		quorum.Op{Key: record.EpochKey, Value: record.AppendEpoch(nil, record.Epoch{Number: epoch})},
-		quorum.Op{Key: record.GuardKey, Value: record.AppendGuard(nil, record.Guard{Format: format, Epoch: epoch, Zxid: int64(epoch) * replication.ZxidsPerEpoch})},
+		quorum.Op{Key: record.GuardKey, Value: record.AppendGuard(nil, guard)},
 	)
 	for member := range s.replica.Registrations() {
 		ops = append(ops, quorum.Op{Key: record.RegistrationKey(member), Delete: true})
@@ -90,13 +84,4 @@ func (s *SnapshotSummary) ExpireSessions(ops []quorum.Op, ttl time.Duration) []q
 func (s *SnapshotSummary) IsImport() bool {
 	at := s.replica.Position()
 	return at.EpochRev != 0 && at.Epoch.Member == 0 && s.Revision < quorum.RevisionBump
-}
-
-func (s *SnapshotSummary) hasImportedSession() (found bool) {
-	s.replica.View(func(t *znode.Tree, _ int64) {
-		for session := range t.AllSessions() {
-			found = found || session.ImportedZxid != 0
-		}
-	})
-	return found
 }

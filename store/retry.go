@@ -75,18 +75,6 @@ func (r *Retrier) workEnded() {
 	}
 }
 
-// CleanupError returns nil if code, the outcome of deleting a znode, shows that the znode is gone, or that a
-// later request uses it (ErrBadVersion). Otherwise it returns code.
-//
-// Deprecated: The server no longer uses it. Compare the code with those of package znode.
-func CleanupError(code znode.Code) error {
-	switch code {
-	case znode.OK, znode.ErrNoNode, znode.ErrBadVersion, znode.ErrSessionExpired:
-		return nil
-	}
-	return code
-}
-
 // Finish waits until no work runs or ctx ends.
 func (r *Retrier) Finish(ctx context.Context) {
 	r.mu.Lock()

@@ -119,7 +119,7 @@ func (s *Store) leaderServes(leader uint64, wait time.Duration) bool {
 	defer cancel()
 	for {
 		_, err := s.remoteLiveness(ctx, nil)
-		if err == nil || errors.Is(err, errLeaderTooOld) || s.q.Leader() != leader {
+		if err == nil || s.q.Leader() != leader {
 			return true
 		}
 		if !clock.Sleep(ctx, tickInterval) {

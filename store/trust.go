@@ -35,8 +35,8 @@ func (s *Store) awaitTrust(watch *quorum.Watch, unconfirmed bool) (*quorum.Watch
 }
 
 // comparisonCoversTree applies the log up to the current revision, and reports whether the comparison has included all
-// keys from which the tree was loaded. It omits compacted values that were overwritten since. In storage format 1
-// every batch overwrites some, in later formats only a checkpoint. A restored member starts in format 1.
+// keys from which the tree was loaded. It omits compacted values that were overwritten since. A checkpoint
+// overwrites some, and so does each batch of storage format 1, which a member that was behind may still apply.
 func (s *Store) comparisonCoversTree(watch *quorum.Watch) bool {
 	if watch.DatabaseReplaced() {
 		return false // the member has compared the leader's copy, not the database from which it loaded the tree

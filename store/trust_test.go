@@ -240,26 +240,27 @@ func storedGuard(t *testing.T, m *membertest.Member) (guard record.Guard, revisi
 	return guard, revision
 }
 
-// A restored member loads a table that the restore has compacted. Then the others start, in storage format 1.
-func TestRestoredTreeIsLoadedAgainOnlyAfterAWrite(t *testing.T) {
+// A restored member loads a table that the restore has compacted. Then the others start, and write. Only a write to the table,
+// as in a checkpoint or in a batch of storage format 1, hides a loaded key from the comparison.
+func TestRestoredTreeIsLoadedAgainOnlyAfterAWriteToTheTable(t *testing.T) {
 	t.Parallel()
-	for name, writes := range map[string]bool{"after a write": true, "not after a takeover": false} {
+	for name, writes := range map[string]bool{"after a write to the table": true, "not after a batch": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var configs []quorum.Config
 			members := membertest.Start(t, 3, func(c *membertest.Config) { configs = append(configs, c.Quorum) })
 			late, others := members[0], members[1:]
 			mustDo(t, late, create("/a"))
-			epoch := restoreAll(t, members, configs)
+			restoreAll(t, members, configs)
 			var loads atomic.Int64
 			afterLoad := func() {
 				if loads.Add(1) > 1 {
 					return
 				}
-				restartBesideOldMember(t, others, late, record.Format1)
-				quorumtest.Eventually(t, "the takeover", func() bool { return others[0].Store.Epoch() > epoch })
-				if writes {
-					mustDo(t, others[0], set("/a", "new"))
+				membertest.RestartAll(t, others)
+				mustDo(t, others[0], set("/a", "new"))
+				if writes { // no marker follows, so loaders ignore it
+					mustWrite(t, others[0], quorum.Op{Key: record.NodeKey("/a"), Delete: true})
 				}
 				written := others[0].Store.Revision()
 				quorumtest.Eventually(t, "the member has the writes", func() bool { return late.Quorum.Revision() >= written })
@@ -277,8 +278,8 @@ func TestRestoredTreeIsLoadedAgainOnlyAfterAWrite(t *testing.T) {
 	}
 }
 
-// restoreAll closes the members, and replaces their data by a snapshot of the first. It returns the raised epoch.
-func restoreAll(t *testing.T, members []*membertest.Member, configs []quorum.Config) (epoch uint64) {
+// restoreAll closes the members, and replaces their data by a snapshot of the first.
+func restoreAll(t *testing.T, members []*membertest.Member, configs []quorum.Config) {
 	t.Helper()
 	check := func(err error) {
 		t.Helper()
@@ -295,7 +296,7 @@ func restoreAll(t *testing.T, members []*membertest.Member, configs []quorum.Con
 	check(err)
 	summary, err := store.Summarize(t.Context(), file)
 	check(errors.Join(err, file.Close()))
-	from.Ops, epoch, err = summary.RestoreOps(1)
+	from.Ops, _, err = summary.RestoreOps(1)
 	check(err)
 	for i, m := range members {
 		m.Close()
@@ -303,5 +304,4 @@ func restoreAll(t *testing.T, members []*membertest.Member, configs []quorum.Con
 		_, err := quorum.Restore(t.Context(), configs[i], from)
 		check(err)
 	}
-	return epoch
 }

@@ -204,7 +204,7 @@ func (s *stream) keepAlive(j *job) error {
 		return err
 	}
 	if len(j.request.Sessions) != 1 {
-		ttl = 0 // only a single session's TTL can be raised; ignore the field, as earlier versions do
+		ttl = 0 // only a single session's TTL can be raised
 	}
 	if paused := millis(j.request.PausedMS); paused > 0 && s.server.cfg.OnPause != nil {
 		for _, a := range list {

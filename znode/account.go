@@ -20,8 +20,7 @@ type Account struct {
 	Claims       []string `json:"claims,omitempty"`       // claims of JWTs that identify the account, such as "sub=…"
 	Note         string   `json:"note,omitempty"`         // for operators
 
-	// RequiredClaims identify the account if a JWT has all of them. Members of earlier versions ignore them, and so
-	// refuse such a JWT.
+	// RequiredClaims identify the account if a JWT has all of them.
 	RequiredClaims []string `json:"required_claims,omitempty"`
 
 	// Version is the zxid of the last change. So an account that is created again never has an earlier version.

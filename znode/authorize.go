@@ -82,8 +82,6 @@ func (t *Tree) MaySee(auth []Credential, path string) bool {
 func (b *Batch) authorize(op *Op) Code {
 	isAccount := isAccountPath(op.Path)
 	switch {
-	case isAccount && b.OldFormat && op.Kind == OpCreate:
-		return ErrUnimplemented // a leader of an earlier version would ignore the accounts
 	case !b.limited && !isAccount:
 		return OK
 	}
@@ -171,7 +169,7 @@ func (b *Batch) mayUseSession(s *Session) bool {
 // account is removed.
 func (b *Batch) recordAccount() {
 	account := accountOf(b.auth)
-	if account == "" || b.OldFormat {
+	if account == "" {
 		return
 	}
 	if s, _ := b.Session(b.sessionID); s.Account == "" && s.FromZooKeeper() && b.belongsToClient(s) {

@@ -149,7 +149,6 @@ func TestOnlyAdminsMayChangeAccounts(t *testing.T) {
 
 // An earlier version has no accounts, so its clients could create everything below this path.
 func TestAccountsThatAClientHasPreparedAreIgnored(t *testing.T) {
-	w := newTestTree(t)
 	tree := NewTree()
 	for _, path := range []string{AccountsPath, AccountsPath + "/me"} {
 		if e := tree.Apply(&Change{Kind: Created, Path: path, Zxid: 1, Data: []byte(`{"role":"admin"}`), ACL: OpenACL}); e.Err != nil {
@@ -159,8 +158,6 @@ func TestAccountsThatAClientHasPreparedAreIgnored(t *testing.T) {
 	if n := len(tree.Accounts()); n != 0 {
 		t.Errorf("%d accounts; want none", n)
 	}
-	w.batch.OldFormat = true
-	w.mustReject(ErrUnimplemented, Request{Auth: localAdmin, Ops: []Op{accountOp("early", `{"role":"user"}`)}})
 }
 
 func TestSessionBelongsToItsAccount(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 )
 
 // The leader adds aliases by itself when a ZooKeeper client joins a queue behind native entries that its recipe would
-// ignore. They are the aliases of compat=all, so members of all versions delete, move and downgrade them with their entry.
+// ignore. They are the aliases of compat=all, so they are deleted, moved and downgraded with their entry.
 //
 // The client waits as long as it sees one znode ahead. So in a long queue, only the nearest entries get aliases, and an
 // entry that leaves passes them on to the entries ahead of it, in the same request. docs/adr/0032 has the reasons.
@@ -16,7 +16,7 @@ import (
 const aliasBytes = 128 << 10
 
 // maxRechecked is how many entries a search reads ahead of a client with the same need. They got their aliases when that
-// client joined, unless a member of an earlier version was the leader then.
+// client joined, unless they are from a data directory of version 0.3.0 or earlier.
 const maxRechecked = 256
 
 // An aliasNeed says which native entries a ZooKeeper client sees only by their aliases.

@@ -4,8 +4,7 @@ import "github.com/lockkeeper/lockkeeper/internal/rule"
 
 // A Batch evaluates the requests that the leader commits together. It evaluates them one after the other,
 // against a [Tree] and the changes of the requests before. Each request becomes either a list of changes or
-// one rejection. In storage format 1, the leader also writes the etcd keys of everything that a batch changes:
-// [Batch.Nodes], [Batch.Counters], [Batch.Sessions] and [Batch.Fences]. In format 2, checkpoints write them.
+// one rejection.
 //
 // A Batch is not safe for concurrent use. Between its first request and [Batch.Reset], the tree may apply
 // only this batch and the previous one; see [Batch.SetPrevious].
@@ -20,9 +19,6 @@ type Batch struct {
 	// A session with CloseLimit or more ephemerals is closed in several batches. Each of them deletes at most
 	// CloseLimit of its ephemerals. 0 means no limit.
 	CloseLimit int
-	// OldFormat makes the batch omit the protocol and the account of new sessions, which members of earlier
-	// versions cannot read. The batch then also rejects the creation of accounts.
-	OldFormat bool
 	// Rules has the protocol's rules in force: all, except in the simulation in package store/replication.
 	Rules rule.Set
 
@@ -30,7 +26,6 @@ type Batch struct {
 	previous        *Batch // the batch before this one, if the tree may not show it yet; otherwise nil
 	nodes           map[string]*batchNode
 	nodeList        []*batchNode // all of nodes; its free capacity holds batchNodes of earlier batches for reuse
-	sorted          bool         // nodeList is in the order of paths
 	sessions        map[SessionID]*batchSession
 	fences          map[string]int64        // new tokens of the fences that this batch changes, by the fence's name; 0: deleted
 	newEntries      map[string][]*batchNode // new queue entries, by the lock's path; see newEntriesIn
@@ -105,7 +100,7 @@ func (b *Batch) SetPrevious(previous *Batch) {
 func (b *Batch) Reset() {
 	if len(b.nodeList) > maxReusedNodes || cap(b.changes) > maxReusedNodes {
 		fresh := NewBatch(b.tree)
-		fresh.Full, fresh.EnforceQuota, fresh.CloseLimit, fresh.OldFormat, fresh.Rules = b.Full, b.EnforceQuota, b.CloseLimit, b.OldFormat, b.Rules
+		fresh.Full, fresh.EnforceQuota, fresh.CloseLimit, fresh.Rules = b.Full, b.EnforceQuota, b.CloseLimit, b.Rules
 		fresh.MaxBytes = b.MaxBytes
 		fresh.charges, fresh.share, fresh.uses = b.charges, b.share, b.uses
 		clear(fresh.uses)
@@ -129,7 +124,6 @@ func (b *Batch) Reset() {
 	b.size, b.growth, b.lastZxid, b.changesSettings = 0, 0, 0, false
 	b.dueSemaphores = nil
 	clear(b.dueSet)
-	b.sorted = false
 }
 
 // Evaluate evaluates a request at the time now, in milliseconds since 1970. It appends the request's
@@ -221,7 +215,6 @@ func (b *Batch) beginRequest(r *Request, zxid, now int64) {
 	b.setAuth(r.Auth)
 	b.requestCount++
 	b.firstChange, b.firstSize, b.firstGrowth = len(b.changes), b.size, b.growth
-	b.sorted = false
 }
 
 // endRequest ends the current request, which must have added a change.

@@ -12,12 +12,10 @@ func (b *Batch) insertNode(parent *batchNode, path string, content Content) *bat
 	n.queueKey = queueKeyOf(n.name())
 	n.applyKind(n.name(), n.Kind)
 	n.creates, n.pzxid, n.children, n.queueLen, n.numShared, n.numNative, n.numParticipants = 0, b.zxid, 0, 0, 0, 0, 0
-	n.exists, n.created, n.nodeDirty = true, true, true
-	n.countersDirty = n.hadCounters // to delete the key of an earlier znode at this path
+	n.exists, n.created = true, true
 	b.addEphemeral(n)
 	b.trackUsage(n, 1)
 
-	b.markCountersDirty(parent)
 	parent.creates++
 	parent.children++
 	parent.pzxid = b.zxid
@@ -59,7 +57,6 @@ func (b *Batch) writeData(n *batchNode, data []byte) {
 func (b *Batch) incrementVersion(kind ChangeKind, n *batchNode) *Change {
 	n.Version++
 	n.Mzxid, n.Mtime = b.zxid, b.now
-	n.nodeDirty = true
 	b.size += keySize + len(n.path) + len(n.Data)
 	return b.addNodeChange(kind, n)
 }
@@ -70,9 +67,8 @@ func (b *Batch) removeNode(parent, n *batchNode, note string) *Change {
 	b.saveForUndo(n)
 	b.removeEphemeral(n)
 	b.trackUsage(n, -1)
-	n.exists, n.nodeDirty, n.countersDirty = false, true, true
+	n.exists = false
 
-	b.markCountersDirty(parent)
 	parent.children--
 	parent.pzxid = b.zxid
 	if n.participant {
@@ -96,14 +92,6 @@ func (b *Batch) removeNode(parent, n *batchNode, note string) *Change {
 	b.size += keySize + len(n.path) + len(note)
 	b.onChildDeleted(parent.path)
 	return c
-}
-
-// markCountersDirty records that the batch changes the etcd key with the znode's [Counters].
-func (b *Batch) markCountersDirty(n *batchNode) {
-	if !n.countersDirty {
-		n.countersDirty = true
-		b.size += keySize + len(n.path)
-	}
 }
 
 func (b *Batch) addNodeChange(kind ChangeKind, n *batchNode) *Change {

@@ -17,11 +17,7 @@ type batchNode struct {
 	savedBy         uint64 // requestCount of the last request that saved the znode for undo
 	relatedDeleteAt int64  // zxid of the request in which removeRelated deleted the znode
 	exists          bool
-	existedBefore   bool // the znode existed before this batch
-	hadCounters     bool // it had a counters key before this batch
 	created         bool // this batch created it
-	nodeDirty       bool // the batch writes or deletes the znode's own key
-	countersDirty   bool // the batch writes or deletes its counters key
 	queueKey             // position among the siblings
 }
 
@@ -29,12 +25,10 @@ func (n *batchNode) dataLength() int32 { return int32(len(n.Data)) }
 
 // A batchSession is a session with the batch's changes so far.
 type batchSession struct {
-	id            SessionID
-	record        *Session // nil if the session does not exist
-	existedBefore bool     // the session existed before this batch
-	dirty         bool     // the batch writes or deletes its key
-	savedBy       uint64
-	created       orderedSet[*batchNode] // ephemerals that this batch has created and that still exist
+	id      SessionID
+	record  *Session // nil if the session does not exist
+	savedBy uint64
+	created orderedSet[*batchNode] // ephemerals that this batch has created and that still exist
 }
 
 // These types hold znodes, sessions and fences as they were before the current request, if it may have
@@ -47,7 +41,6 @@ type (
 	undoSession struct {
 		session *batchSession
 		record  *Session
-		dirty   bool
 	}
 	undoFence struct {
 		name  string
@@ -79,7 +72,7 @@ func (b *Batch) find(path string) *batchNode {
 	}
 	n = b.newNode(found.path)
 	n.Content = found.Content()
-	n.exists, n.existedBefore, n.hadCounters = true, true, found.creates > 0
+	n.exists = true
 	n.creates, n.pzxid = found.creates, found.pzxid
 	n.children, n.queueLen, n.numShared, n.queueKey = int32(found.NumChildren()), found.queueLen, found.numShared, found.queueKey
 	n.numNative, n.numParticipants = found.numNative, found.numParticipants
@@ -94,7 +87,7 @@ func (b *Batch) copyFromPrevious(found *batchNode) *batchNode {
 		return n
 	}
 	n.Content = found.Content
-	n.exists, n.existedBefore, n.hadCounters = true, true, found.creates > 0
+	n.exists = true
 	n.creates, n.pzxid = found.creates, found.pzxid
 	n.children, n.queueLen, n.numShared, n.numParticipants = found.children, found.queueLen, found.numShared, found.numParticipants
 	n.numNative = found.numNative
@@ -132,7 +125,7 @@ func (b *Batch) session(id SessionID) *batchSession {
 		return s
 	}
 	s := &batchSession{id: id, created: orderedSet[*batchNode]{less: byBatchPath}}
-	s.record, s.existedBefore = b.Session(id)
+	s.record, _ = b.Session(id)
 	b.sessions[id] = s
 	return s
 }
@@ -149,7 +142,7 @@ func (b *Batch) saveForUndo(n *batchNode) {
 func (b *Batch) saveSessionForUndo(s *batchSession) {
 	if b.needsUndo && s.savedBy != b.requestCount {
 		s.savedBy = b.requestCount
-		b.undoSessions = append(b.undoSessions, undoSession{s, s.record, s.dirty})
+		b.undoSessions = append(b.undoSessions, undoSession{s, s.record})
 	}
 }
 
@@ -165,7 +158,7 @@ func (b *Batch) undo() {
 	}
 	for _, u := range b.undoSessions {
 		b.uses.replaceSession(u.session.record, u.record)
-		u.session.record, u.session.dirty = u.record, u.dirty
+		u.session.record = u.record
 	}
 	for i := len(b.undoFences) - 1; i >= 0; i-- {
 		if u := b.undoFences[i]; u.known {

@@ -16,9 +16,7 @@ const (
 	Unchanged    // nothing had to change: a check succeeded, or a fence had the token already
 	Rejected     // nothing changed: Code has the reason, and Step is the index of the failed operation
 	DelayStarted // a holder's session expired: its znode became a TTL znode, to keep the lock for the lock-delay
-	// KindSet turns a persistent znode into a container, or the reverse. Members of earlier versions
-	// reject it as an unknown change, and then load the tree from etcd's keys, which have the znode's new kind. If
-	// they ignored the change, they could delete a persistent znode that was once a container. An [ACLSet] can also
+	// KindSet turns a persistent znode into a container, or the reverse. An [ACLSet] can also
 	// make a container persistent; see tokenMadePersistent.
 	KindSet
 	AttemptsSet  // the attempts that use a znode have changed; only in storage format 3

@@ -114,20 +114,6 @@ func (t *Tree) savedNode(path string) savedNode {
 	return savedNode{Content: n.Content(), Counters: n.Counters(), exists: true}
 }
 
-// ForgetClients clears Protocol, Account, Origin and Ended in all sessions, and the attempts of all znodes. Members of earlier
-// versions cannot read these fields.
-func (t *Tree) ForgetClients() {
-	t.forgetAttempts()
-	for _, s := range slices.Collect(t.sessions.all) {
-		if s.Protocol != UnknownProtocol || s.Account != "" || s.Origin != (Origin{}) || s.Ended != nil {
-			t.diff.sessions.change(s.ID, false)
-			old := *s
-			old.Protocol, old.Account, old.Origin, old.Ended = UnknownProtocol, "", Origin{}, nil
-			t.setSession(old)
-		}
-	}
-}
-
 // BeginCheckpoint begins a checkpoint of the tree as it is now. If the last one was not finished, the new one
 // replaces it: it also contains all keys of the last one.
 func (t *Tree) BeginCheckpoint() {

@@ -57,7 +57,7 @@ func (b *Batch) setAttempts(n *batchNode, attempts []Attempt) {
 		attempts = nil
 	}
 	b.saveForUndo(n)
-	n.Attempts, n.nodeDirty = attempts, true
+	n.Attempts = attempts
 	b.addNodeChange(AttemptsSet, n).SideEffect = true
 }
 

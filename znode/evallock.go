@@ -1,7 +1,6 @@
 package znode
 
 import (
-	"math"
 	"slices"
 )
 
@@ -20,10 +19,6 @@ func (b *Batch) checkFree(op *Op) Code {
 		if op.Shared {
 			ahead -= n.numShared
 		}
-		if ahead == 0 && op.Node != Ephemeral && b.blocksOlderMember(n, op.Shared) {
-			b.rejectPath = n.path
-			return ErrHeld
-		}
 		if ahead > 0 && b.findProtectedChild(op.Path, op.Protected) == "" {
 			if b.hasAPart() {
 				return ErrRequestEnded
@@ -37,34 +32,6 @@ func (b *Batch) checkFree(op *Op) Code {
 	}
 	b.addChange(Unchanged)
 	return OK
-}
-
-// blocksOlderMember reports whether a member of an earlier version would see another entry ahead of a
-// new one in dir. Such a member treats every child that is named like a queue entry as one, whatever the child's
-// [Kind]. Its OpCheckFree does not set Op.Node. If it would see another entry, its request must fail. Otherwise the
-// member would report to its client that another client holds the lock, but leave the new entry in the queue.
-func (b *Batch) blocksOlderMember(dir *batchNode, shared bool) (blocks bool) {
-	check := func(path string, k *queueKey) bool {
-		if k.queueName && !k.inQueue {
-			_, name := Split(path)
-			_, queued := QueueSequence(name)
-			blocks = queued && !(shared && k.shared) && b.find(path) != nil
-		}
-		return blocks
-	}
-	if n := b.tree.nodes[dir.path]; n != nil && n.children != nil {
-		n.children.all(func(child *Node) bool {
-			return !check(child.path, &child.queueKey) && child.seq != math.MaxInt64 // children without a number come last
-		})
-	}
-	for batch := b; batch != nil && !blocks; batch = batch.previous {
-		for _, n := range batch.nodeList { // the tree does not show these yet
-			if n.created && isChildOf(n.path, dir.path) && check(n.path, &n.queueKey) {
-				break
-			}
-		}
-	}
-	return blocks
 }
 
 // checkHolder succeeds if the queue entry with the token op.Czxid holds the lock. Entries without a session

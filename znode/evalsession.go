@@ -29,9 +29,6 @@ func (b *Batch) openSession(op *Op) Code {
 		return ErrAtLimit
 	}
 	record.Opened, record.Czxid, record.Account = b.now, b.zxid, accountOf(b.auth)
-	if b.OldFormat {
-		record.Protocol, record.Account, record.Origin = UnknownProtocol, "", Origin{}
-	}
 	b.setRecord(s, &record)
 	b.addChange(SessionOpened).Record = record
 	b.sessionChecked = true
@@ -84,7 +81,7 @@ func (b *Batch) attachSession(op *Op) Code {
 	}
 	record := *s.record
 	record.Owner = op.Session.Owner
-	if op.Session.Origin != (Origin{}) && !b.OldFormat {
+	if op.Session.Origin != (Origin{}) {
 		record.Origin = op.Session.Origin
 	}
 	if op.Session.TTL != 0 {
@@ -149,7 +146,7 @@ func (b *Batch) setRecord(s *batchSession, record *Session) {
 	b.saveSessionForUndo(s)
 	b.growth += record.storedBytes() - s.record.storedBytes()
 	b.uses.replaceSession(s.record, record)
-	s.record, s.dirty = record, true
+	s.record = record
 	b.size += sessionSize
 	if record != nil {
 		b.size += 2 * record.Origin.size()
@@ -164,14 +161,10 @@ func (b *Batch) setRecord(s *batchSession, record *Session) {
 // the TTL in the session's record to one of the values below. From then on, no request, keepalive or
 // move of the session succeeds. The next batches delete the ephemerals and evaluate other requests, too. The
 // last one deletes the session.
-//
-// A member of an earlier version gives negative TTLs no special meaning. It finds the session overdue,
-// whatever keepalives arrive. If it becomes leader, it closes the session in its first batch, before it
-// evaluates any request.
 const (
 	closedTTL  time.Duration = -1 // closed by a request
 	expiredTTL time.Duration = -2 // closed by the leader, because the session was overdue
-	forcedTTL  time.Duration = -3 // closed by another client; members up to 0.6.0 treat it like closedTTL
+	forcedTTL  time.Duration = -3 // closed by another client
 )
 
 // Closing reports whether the session is being closed and still has ephemerals, and whether it is

@@ -158,20 +158,6 @@ func TestKindDecidesWhetherAZnodeIsInTheQueue(t *testing.T) {
 	}
 }
 
-// A member of an earlier version takes any znode with the name of a queue entry for one. If its try-acquire
-// succeeded, it would report that the lock is held, and leave its own entry in the queue.
-func TestTryAcquireOfAnEarlierVersionFailsBesideADirectory(t *testing.T) {
-	w := newTestTree(t)
-	w.open(1)
-	w.must(create("/l"), container("/l/lock-0000000001"))
-	try := acquire("/l", someID)
-	w.mustReject(ErrHeld, Request{Session: 1, Ops: try})
-	try[0].Node = Ephemeral
-	w.mustAs(1, try...)
-	w.must(create("/m"), create("/m/y"), create("/m/0000000001"))
-	w.mustAs(1, acquire("/m", someID)...)
-}
-
 // TestParticipants checks that neither queue entries nor directories count as participants.
 func TestParticipants(t *testing.T) {
 	w := newTestTree(t)

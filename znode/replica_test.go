@@ -67,39 +67,26 @@ func (r *replica) writeKeysAndReset(t rapid.TB) {
 	r.batch.Reset()
 }
 
+// putKeys saves the batch's own view of everything that it has read or changed.
 func (r *replica) putKeys(t rapid.TB) {
 	t.Helper()
-	for path, c := range r.batch.Nodes() {
-		if c == nil {
-			if _, ok := r.nodes[path]; !ok {
-				t.Errorf("the batch deletes the missing key of %q", path)
-			}
-			delete(r.nodes, path)
-			continue
+	for _, n := range r.batch.nodeList {
+		delete(r.nodes, n.path)
+		delete(r.counters, n.path)
+		if n.exists {
+			r.nodes[n.path] = n.Content
 		}
-		r.nodes[path] = *c
-	}
-	for path, c := range r.batch.Counters() {
-		if c == nil {
-			if _, ok := r.counters[path]; !ok {
-				t.Errorf("the batch deletes the missing counters of %q", path)
-			}
-			delete(r.counters, path)
-			continue
+		if n.exists && n.creates > 0 {
+			r.counters[n.path] = Counters{n.creates, n.pzxid}
 		}
-		r.counters[path] = *c
 	}
-	for id, s := range r.batch.Sessions() {
-		if s == nil {
-			if _, ok := r.sessions[id]; !ok {
-				t.Errorf("the batch deletes the missing key of session %d", id)
-			}
-			delete(r.sessions, id)
-			continue
+	for id, s := range r.batch.sessions {
+		delete(r.sessions, id)
+		if s.record != nil {
+			r.sessions[id] = *s.record
 		}
-		r.sessions[id] = *s
 	}
-	maps.Insert(r.fences, r.batch.Fences())
+	maps.Copy(r.fences, r.batch.fences)
 	maps.DeleteFunc(r.fences, func(_ string, token int64) bool { return token == 0 })
 }
 

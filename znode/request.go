@@ -45,19 +45,18 @@ const (
 	// OpCheckFree checks that a new queue entry of the lock Path would hold it at once, or that the session already
 	// has an entry with the id Protected. Otherwise it fails with [ErrHeld] or, for one of several locks, possibly with
 	// [ErrRequestEnded]. Fields: Path, Protected, Shared, Node.
-	// Set Node to Ephemeral. Otherwise the leader assumes a member of an earlier version; see blocksOlderMember.
+	// Set Node to Ephemeral. Otherwise a leader of version 0.11.0 can refuse a free lock.
 	OpCheckFree
 	// OpOpenSession opens a session. Fields: Session, the new record, and Limit.
 	OpOpenSession
 	// OpAttachSession moves a session to another connection, which must have a greater Generation. Fields:
 	// Session.ID, Session.Owner and Session.TTL, where 0 keeps the TTL. If Session.Owner and Request.Owner both equal
-	// the session's current Owner, it raises the TTL instead. Leaders of earlier versions reject that with
-	// [ErrSessionMoved].
+	// the session's current Owner, it raises the TTL instead.
 	OpAttachSession
 	// OpCloseSession closes a session and deletes its ephemerals. If there are many, this takes several batches, and the
 	// client gets its answer after the last one. Fields: Session.ID, where 0 means the request's session. With Path,
-	// it fails with [ErrNoNode] unless that znode has the czxid Czxid. Leaders of earlier versions do not check that.
-	// If Note is that of a forced close, the deletions have it too. Leaders up to 0.6.0 ignore it.
+	// it fails with [ErrNoNode] unless that znode has the czxid Czxid.
+	// If Note is that of a forced close, the deletions have it too.
 	OpCloseSession
 	// OpFence raises the fence called Path to the token Czxid. It fails with [ErrStaleToken] if the
 	// fence has seen a higher one.
@@ -91,9 +90,6 @@ const (
 	OpReleasePermits
 	// OpSetPermits sets the limit of the semaphore Path. Field: Permits.Limit.
 	OpSetPermits
-
-	// The following kinds need storage format 3.
-
 	// OpWithdraw removes Attempt from the session's znode Path, which has the czxid Czxid and the version Version. If
 	// the request has no other attempt there, it deletes the znode or, if Data is not nil, sets the znode's data. With
 	// TimeUp, it removes the request's other attempts, too, or fails with [ErrInUse]. Further field: Note.
@@ -131,7 +127,7 @@ type Op struct {
 
 	// TreatDirectoryAsMissing treats a directory (a container without data) at Path as absent. Barriers and data use it.
 	//   - OpCreate turns the directory into the persistent znode.
-	//   - OpSetData fails with [ErrNoNode]. Leaders of earlier versions write the data into the directory.
+	//   - OpSetData fails with [ErrNoNode].
 	//   - OpDelete turns a persistent znode that has children into a directory.
 	TreatDirectoryAsMissing bool
 
@@ -162,11 +158,11 @@ type Op struct {
 	Permits   SemaphoreOp
 
 	// Limit makes the operation fail with [ErrAtLimit] if it would add a queue entry, a participant or a session
-	// although there are this many. 0: no limit. It needs storage format 3.
+	// although there are this many. 0: no limit.
 	Limit int32
 
 	// Attempt is recorded in the znode that the operation creates, finds or writes. Without an ID, but with Reentrant,
-	// it makes OpSetData remove all attempts with its Key. It needs storage format 3.
+	// it makes OpSetData remove all attempts with its Key.
 	Attempt Attempt
 }
 
@@ -199,7 +195,7 @@ type Session struct {
 	ImportedZxid int64
 }
 
-// An Origin describes where a session's client runs. It is only shown to people, and needs storage format 3.
+// An Origin describes where a session's client runs. It is only shown to people.
 type Origin struct {
 	Address string // of the client's connection, such as "192.0.2.7:51234"; empty: not known
 	Client  string // the name and version that the client reports, such as "curl/8.5.0"; empty: none
@@ -212,7 +208,7 @@ type Protocol uint8
 
 // The client protocols.
 const (
-	UnknownProtocol Protocol = iota // the record is that of an earlier version, or in storage format 1
+	UnknownProtocol Protocol = iota // the record was written in storage format 1
 	REST
 	Stream
 	ZooKeeper
@@ -231,8 +227,8 @@ func (p Protocol) Name() string {
 	return protocolNames[p]
 }
 
-// FromZooKeeper reports whether the session belongs to a ZooKeeper client. Records of earlier versions, in storage
-// format 1 or from a restored snapshot have the protocol only in the label "door".
+// FromZooKeeper reports whether the session belongs to a ZooKeeper client. Records that were written in storage
+// format 1 have the protocol only in the label "door".
 func (s *Session) FromZooKeeper() bool {
 	return s.Protocol == ZooKeeper || s.Protocol == UnknownProtocol && s.Labels["door"] == "zookeeper"
 }

@@ -61,7 +61,7 @@ func (n *Node) chargeTo(account string) {
 	}
 }
 
-// SetAccountShare makes an empty batch store each znode's account, which needs storage format 3, and limit each
+// SetAccountShare makes an empty batch store each znode's account, and limit each
 // account to a percentage of the sessions and of MaxBytes. 0 and 100 mean no limit.
 func (b *Batch) SetAccountShare(percent int) {
 	b.charges, b.share, b.uses = true, 0, nil

@@ -111,7 +111,6 @@
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/NoAccount"}
         "408": {$ref: "#/components/responses/BodyTimeout"}
-        "409": {$ref: "#/components/responses/OldMembers"}
         "412": {$ref: "#/components/responses/AccountChanged"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/UnsupportedMediaType"}
@@ -164,7 +163,6 @@
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/NoAccount"}
         "408": {$ref: "#/components/responses/BodyTimeout"}
-        "409": {$ref: "#/components/responses/OldMembers"}
         "412": {$ref: "#/components/responses/AccountChanged"}
         "413": {$ref: "#/components/responses/TooLarge"}
         "415": {$ref: "#/components/responses/UnsupportedMediaType"}

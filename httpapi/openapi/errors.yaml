@@ -66,13 +66,6 @@ x-errors:
     exit: 1
     meaning: "the body arrived too slowly"
     remedy: "Check the client's network, or raise `--read-timeout`"
-  old_members:
-    status: 409
-    exit: 1
-    meaning: >-
-      the cluster cannot create accounts or delete fences yet, because a member is down or
-      [too old](../CHANGELOG.md#until-the-cluster-uses-format-3)
-    remedy: "Start and [upgrade](upgrading.md) all members, and wait a minute"
   not_held:
     status: 409
     exit: 3
@@ -131,8 +124,8 @@ x-errors:
   learner_behind:
     status: 409
     exit: 1
-    meaning: "the learner is behind, not running, or cannot read the storage format"
-    remedy: "Start the learner with the same version as the other members, and wait. `--force` does not help"
+    meaning: "the learner is behind, or not running"
+    remedy: "Start the learner, and wait. `--force` does not help"
   not_a_learner:
     status: 409
     exit: 1
@@ -141,9 +134,9 @@ x-errors:
   cannot_lead:
     status: 409
     exit: 1
-    meaning: "the member is a learner, does not respond, or cannot read the storage format"
+    meaning: "the member is a learner, or does not respond"
     remedy: >-
-      Choose a voter that responds, and [upgrade it](runbook.md#a-members-version-is-too-old) if needed. From `defrag`,
+      Choose a voter that responds. From `defrag`,
       this code means that no other voter took over from the cluster's leader: wait until the voters have caught up, and
       retry
   defrag_running:

@@ -5,7 +5,7 @@
         kind:
           type: string
           description: "Newer members may add kinds."
-          examples: [keepalive_late, hold_long, wait_long, leader_changes, leader_stalled, disk_slow, member_paused, clock_jump, election_timeout, certificate, issuer_failed, account_share, recipe_mismatch, job_failed, job_overdue]
+          examples: [keepalive_late, hold_long, wait_long, leader_changes, leader_stalled, disk_slow, member_paused, clock_jump, election_timeout, certificate, issuer_failed, account_share, recipe_mismatch, old_member, job_failed, job_overdue]
         member: {type: string, description: "Name of the member that the notice is about. For a notice about a session, this is the member that serves the session, or the leader if that member is unknown."}
         since: {$ref: "#/components/schemas/Time", description: When the member noticed the problem.}
         ended: {$ref: "#/components/schemas/Time", description: When the notice ended. Absent while it is active.}

@@ -59,7 +59,7 @@ func (c *Core) Init(ctx context.Context, a *Acquisition, requestID string, numbe
 	if number != 0 && requestID == "" {
 		return &lease.InputError{Field: "attempt", Problem: "needs a request_id", Fix: "send the same request_id with each attempt, or omit attempt"}
 	}
-	a.ID, a.Tracked, a.Rules = max(rand.Uint64(), 1), c.store.SupportsAttempts(), rule.All //nolint:gosec // unique, not secret
+	a.ID, a.Rules = max(rand.Uint64(), 1), rule.All //nolint:gosec // unique, not secret
 	a.RequestID, a.Number, a.Repeatable, a.caller = requestID, int32(number), requestID != "", CallerOf(ctx)
 	return nil
 }

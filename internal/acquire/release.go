@@ -28,7 +28,7 @@ func (r *Release) look(t *znode.Tree) attempt.Step {
 
 func (c *Core) initRelease(ctx context.Context, r *Release) {
 	if !r.initialized {
-		r.initialized, r.Tracked, r.Rules = true, c.store.SupportsAttempts(), rule.All
+		r.initialized, r.Rules = true, rule.All
 		r.caller = CallerOf(ctx)
 		r.Caller = &r.caller
 	}
@@ -45,9 +45,9 @@ func (c *Core) Release(ctx context.Context, r *Release) (attempt.State, error) {
 
 // ReleaseJointly runs a release of several locks, and returns Done or Separately. generation is as in an [Acquisition].
 func (c *Core) ReleaseJointly(ctx context.Context, r *attempt.JointRelease, generation int64) (attempt.State, error) {
-	tracked, caller := c.store.SupportsAttempts(), CallerOf(ctx)
+	caller := CallerOf(ctx)
 	for i := range r.Parts {
-		r.Parts[i].Tracked, r.Parts[i].Caller = tracked, &caller
+		r.Parts[i].Caller = &caller
 	}
 	return c.runRelease(ctx, r, generation, func() (step attempt.Step) {
 		c.store.View(func(t *znode.Tree, _ int64) { step = r.Next(t) })

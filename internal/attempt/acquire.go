@@ -22,7 +22,6 @@ type Acquire struct {
 	Repeatable bool // other attempts can have the same UUID and entry, or the same participant
 	OneShot    bool // the session is opened for this request
 	Ticket     bool // the client keeps its place after the answer Waiting
-	Tracked    bool // the member's tree shows storage format 3, in which the leader records attempts
 	Keyed      bool // the leader records a key even without a Number; it shows that a candidate has campaigned over REST
 	MaxEntries int  // of a reentrant hold
 	Rules      rule.Set
@@ -48,9 +47,8 @@ type Acquire struct {
 // A Part is an attempt's contender at one name.
 type Part struct {
 	Contender
-	joined  int64 // czxid of the last znode that this attempt has created, found or written
-	version int32 // of that znode afterwards
-	found   bool  // another attempt had used the znode, or the reentrant entry, before
+	joined int64 // czxid of the last znode that this attempt has created, found or written
+	found  bool  // another attempt had used the znode, or the reentrant entry, before
 
 	// witness is the id of an attempt whose submission has joined the waiter for permits that this attempt relies on.
 	// 0: none is known.
@@ -89,9 +87,6 @@ func (a *Acquire) Start(ops []znode.Op) {
 	part := 0
 	for i := range ops {
 		op := &ops[i]
-		if !a.Tracked {
-			op.Limit = 0
-		}
 		if !joinsQueue(op) {
 			continue
 		}
@@ -120,9 +115,6 @@ func joinsQueue(op *znode.Op) bool {
 
 // attempt returns how the leader records this attempt in a part's znode.
 func (a *Acquire) attempt(p *Part) znode.Attempt {
-	if !a.Tracked {
-		return znode.Attempt{}
-	}
 	record := znode.Attempt{ID: a.ID, Number: a.Number, Ticket: a.Ticket, Reentrant: p.Entry != ""}
 	switch {
 	case p.Entry != "":
@@ -154,7 +146,6 @@ func (a *Acquire) Next(t *znode.Tree) Step {
 	case a.verdict != 0:
 		return Step{State: a.verdict}
 	case a.meetsOtherOwner(t):
-		a.cleanup.applied = a.cleanup.applied && a.Tracked // as for OtherMode
 		return a.decide(OtherOwner)
 	case a.phase == submitting:
 		step := a.send(toSubmit, Submit, a.Ops...)
@@ -208,7 +199,7 @@ func (a *Acquire) add(t *znode.Tree) Step {
 // joinOp returns the operation after which the log shows that this attempt uses n.
 func (a *Acquire) joinOp(p *Part, n *znode.Node) znode.Op {
 	op := znode.Op{Kind: znode.OpSetData, Path: n.Path(), Data: n.Data(), Version: n.Stat().Version, Czxid: n.Czxid(), Own: true, Attempt: a.attempt(p)}
-	if a.Tracked && a.Ops == nil && a.Rules.On(rule.WaitStandsForRequest) {
+	if a.Ops == nil && a.Rules.On(rule.WaitStandsForRequest) {
 		inheritRequest(&op.Attempt, n)
 	}
 	p.found = true
@@ -366,7 +357,7 @@ func (a *Acquire) submitted(out *znode.Outcome) {
 	case out.Code == znode.ErrNodeExists && first.Kind == Participant:
 		a.phase = adding
 		return
-	case isRefusal && a.Tracked && a.Number > 1 && a.Ops[0].Kind != znode.OpOpenSession:
+	case isRefusal && a.Number > 1 && a.Ops[0].Kind != znode.OpOpenSession:
 		a.Rejection, a.phase = *out, ending
 		return
 	case out.Code != znode.OK:
@@ -381,11 +372,10 @@ func (a *Acquire) submitted(out *znode.Outcome) {
 		}
 		p, r := &a.Parts[part], &out.Results[i]
 		part++
-		p.Path, p.Token, p.joined, p.version, p.found = r.Path, r.Stat.Czxid, r.Stat.Czxid, r.Stat.Version, r.Repeated
+		p.Path, p.Token, p.joined, p.found = r.Path, r.Stat.Czxid, r.Stat.Czxid, r.Repeated
 		a.Repeated = a.Repeated && r.Repeated
 		if r.Repeated && p.Kind == Lock && modeOf(r.Path) != modeOf(a.Ops[i].Path) {
-			// Before storage format 3, a withdrawal would remove the waiter of the earlier attempt.
-			a.Current, a.verdict, a.cleanup.applied = part-1, OtherMode, a.Tracked
+			a.Current, a.verdict = part-1, OtherMode
 		}
 	}
 	if first.found && first.Entry != "" {
@@ -416,8 +406,7 @@ func (a *Acquire) readOpen(out *znode.Outcome) {
 func (a *Acquire) wrote(out *znode.Outcome) {
 	switch out.Code {
 	case znode.OK:
-		p, stat := &a.Parts[a.Current], &out.Results[0].Stat
-		p.joined, p.version = stat.Czxid, stat.Version
+		a.Parts[a.Current].joined = out.Results[0].Stat.Czxid
 		a.phase, a.Revision, a.cleanup.applied = queued, out.Revision, true
 		a.readOpen(out)
 	case znode.ErrNoNode, znode.ErrBadVersion: // Next looks again

@@ -56,13 +56,9 @@ func (c *Contender) Locate(t *znode.Tree) (*znode.Node, bool) {
 	return n, true
 }
 
-// Exists reports whether Locate finds the contender's znode, and a reentrant one still has the contender's entry. It
-// also sets the session, which old tickets lack.
+// Exists reports whether Locate finds the contender's znode, and a reentrant one still has the contender's entry.
 func (c *Contender) Exists(t *znode.Tree) bool {
 	n, ok := c.Locate(t)
-	if ok {
-		c.Session = n.Owner()
-	}
 	return ok && (c.Entry == "" || c.isIn(n))
 }
 

@@ -27,7 +27,6 @@ type Release struct {
 	Force       bool   // select among the znodes of all sessions
 	Note        string // the reason of a forced release
 	Caller      Caller // nil: the holder itself
-	Tracked     bool   // see [Acquire]
 	Rules       rule.Set
 
 	Foreign  bool       // the caller is not the selected znode's client; it ends the whole hold, with ForeignNote
@@ -132,10 +131,7 @@ func (r *Release) releaseEntry(n *znode.Node, entries []string, op znode.Op) Ste
 	r.Count--
 	op.Version = n.Stat().Version
 	if op.Data = withoutEntry(n.Data(), entry); op.Data != nil {
-		op.Kind = znode.OpSetData
-		if r.Tracked {
-			op.Attempt = znode.Attempt{Key: keyOf(r.Dir, entry), Reentrant: true}
-		}
+		op.Kind, op.Attempt = znode.OpSetData, znode.Attempt{Key: keyOf(r.Dir, entry), Reentrant: true}
 	}
 	return r.write(n, op)
 }
@@ -150,7 +146,7 @@ func (r *Release) write(n *znode.Node, ops ...znode.Op) Step {
 	return Step{State: Write, Session: r.Session, Ops: ops}
 }
 
-func (r *Release) canEnd() bool { return r.Tracked && r.RequestID != "" && !r.Force && !r.ended }
+func (r *Release) canEnd() bool { return r.RequestID != "" && !r.Force && !r.ended }
 
 func (r *Release) endOp() znode.Op {
 	return znode.Op{Kind: znode.OpEndRequest, Attempt: znode.Attempt{Key: keyOf(r.Dir, EntryFor(r.RequestID))}}

@@ -98,7 +98,7 @@ func (c *client) act() {
 	case r.ticket == nil && w.chance(w.odds.findTicket) && r.findTicket():
 	case r.ticket == nil && r.unnamed:
 		r.giveUp()
-	case c.kind != attempt.Participant && !w.wholeRequests && w.chance(w.odds.giveUp):
+	case c.kind != attempt.Participant && w.chance(w.odds.giveUp):
 		r.giveUp()
 	default:
 		r.acquire()
@@ -229,8 +229,8 @@ func (r *request) newAttempt() *call {
 	}
 	c.resumes = r.ticket != nil
 	pinned := r.pinned && w.chance(70) // another member does not know it
-	c.start = func(tracked bool) {
-		if a.Tracked = tracked; c.resumes {
+	c.start = func() {
+		if c.resumes {
 			a.Resume(pinned)
 		} else {
 			a.Start(r.ops())
@@ -253,7 +253,7 @@ func (r *request) answered(a *attempt.Acquire, state attempt.State) {
 	case state == attempt.Waiting:
 		r.ticket, r.pinned = &a.Parts[0].Contender, true
 	case state == attempt.Uncertain, code == znode.ErrAtLimit: // the client repeats the request
-	case state == attempt.Refused, code == znode.ErrHeld, code == znode.ErrNoPermits, r.kind == attempt.Participant, r.w.wholeRequests:
+	case state == attempt.Refused, code == znode.ErrHeld, code == znode.ErrNoPermits, r.kind == attempt.Participant:
 		r.finish()
 	case len(r.dirs) == 1 && (code == znode.ErrRequestEnded || state == attempt.Gone && r.ticket == nil):
 		r.finish()
@@ -311,7 +311,7 @@ func (r *request) beginRelease() {
 			}
 		}
 		r.giveUp()
-	case r.kind != attempt.Participant && !r.sharesID && (r.reentrant || !w.wholeRequests && w.chance(30)):
+	case r.kind != attempt.Participant && !r.sharesID && (r.reentrant || w.chance(30)):
 		if r.enqueues {
 			r.releases = []attempt.Release{{Contender: hold, ByTicket: true}}
 		} else {
@@ -322,7 +322,7 @@ func (r *request) beginRelease() {
 			c.UUID = ""
 			r.releases = append(r.releases, attempt.Release{Contender: c, WithToken: r.holds[i].Token})
 		}
-		r.jointly = len(r.dirs) > 1 && !slices.ContainsFunc(r.holds, hasOtherToken) && (w.wholeRequests || w.chance(70))
+		r.jointly = len(r.dirs) > 1 && !slices.ContainsFunc(r.holds, hasOtherToken) && w.chance(70)
 		if w.leavesWithoutToken {
 			r.releases[0].WithToken = 0
 		}
@@ -344,7 +344,7 @@ func (r *request) release() {
 		r.holds = r.holds[1:]
 	}
 	m.Rules = w.rules
-	r.pending = &call{name: "a release of request " + r.id, release: &m, arrives: w.delay(), start: func(tracked bool) { m.Tracked = tracked }}
+	r.pending = &call{name: "a release of request " + r.id, release: &m, arrives: w.delay(), start: func() {}}
 	r.pending.answer = func(attempt.State) {
 		if r.pending, r.releases = nil, r.releases[1:]; len(r.releases) == 0 {
 			r.finish()
@@ -365,9 +365,9 @@ func (r *request) releaseJointly() {
 func (r *request) newJointRelease() *call {
 	w, joint := r.w, &attempt.JointRelease{Parts: slices.Clone(r.releases)}
 	c := &call{name: "a joint release of request " + r.id, joint: joint, arrives: w.delay()}
-	c.start = func(tracked bool) {
+	c.start = func() {
 		for i := range joint.Parts {
-			joint.Parts[i].Tracked, joint.Parts[i].Rules = tracked, w.rules
+			joint.Parts[i].Rules = w.rules
 		}
 	}
 	c.answer = func(attempt.State) {

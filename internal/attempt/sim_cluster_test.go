@@ -23,7 +23,7 @@ type world struct {
 
 	tree     *znode.Tree // the leader's
 	log      []logEntry
-	format3  int // length of the log at which storage format 3 begins
+	oldLog   int // the entries before this length of the log become those of an older storage format; 0: none
 	members  [3]member
 	clients  []*client
 	network  []*call // requests on their way to a member
@@ -78,7 +78,7 @@ type call struct {
 	release *attempt.Release
 	joint   *attempt.JointRelease
 	rest    []attempt.Release // the parts of a joint release that run after release
-	start   func(tracked bool)
+	start   func()
 	answer  func(attempt.State) // gets the verdict, unless the connection is closed
 	resumes bool                // acquire waits with a ticket
 	arrives int                 // step
@@ -138,11 +138,7 @@ func (w *world) commit(session znode.SessionID, ops []znode.Op, from *call) znod
 	b.Evaluate(&znode.Request{ID: znode.RequestID{Member: 1}, Session: session, Ops: ops}, w.tree.Zxid()+1, 1)
 	for b.Grant(max(b.LastZxid(), w.tree.Zxid())+1, 1) {
 	}
-	format := record.Format2 // its decoder rejects attempts
-	if len(w.log) >= w.format3 {
-		format = record.Format3
-	}
-	batch, err := record.DecodeBatch(record.AppendBatch(nil, &record.Batch{Format: format, Changes: b.Changes()}), nil)
+	batch, err := record.DecodeBatch(record.AppendBatch(nil, &record.Batch{Format: record.NewestFormat, Changes: b.Changes()}), nil)
 	if err != nil {
 		w.fail("the log is unreadable: %v", err)
 	}
@@ -174,13 +170,16 @@ func (w *world) commit(session znode.SessionID, ops []znode.Op, from *call) znod
 // step lets one part of the world act. It reports whether anything is left to do.
 func (w *world) step() (busy bool) {
 	w.now++
+	if w.oldLog != 0 && len(w.log) >= w.oldLog {
+		w.migrate()
+	}
 	w.network = slices.DeleteFunc(w.network, func(c *call) bool {
 		if c.arrives > w.now {
 			return false
 		}
 		i := w.rand.IntN(len(w.members))
 		m := &w.members[i]
-		c.start(m.applied >= w.format3)
+		c.start()
 		m.calls = append(m.calls, c)
 		w.logf("%s arrives at member %d", c.name, i)
 		return true
@@ -298,13 +297,29 @@ func (w *world) disturb() {
 		w.logf("member %d has a gap in its log", i)
 		w.loseOutcomes(m)
 	case 10:
-		if !w.wholeRequests {
-			w.actAsZooKeeperClient()
-		}
+		w.actAsZooKeeperClient()
 	default:
-		if !w.wholeRequests {
-			w.forceRelease()
+		w.forceRelease()
+	}
+}
+
+// migrate restarts all members with data of an older storage format, which has no attempts and no ended requests. The clients
+// keep their holds, and their late requests still arrive.
+func (w *world) migrate() {
+	w.logf("all members restart with the data of an older storage format")
+	w.oldLog, w.tree = 0, znode.NewTree()
+	for i := range w.log {
+		e := &w.log[i]
+		e.changes = slices.DeleteFunc(e.changes, func(c znode.Change) bool { return c.Kind == znode.RequestEnded })
+		for j := range e.changes {
+			e.changes[j].Attempts = nil
+			w.tree.Apply(&e.changes[j])
 		}
+	}
+	for i := range w.members {
+		m := &w.members[i]
+		*m = member{tree: znode.NewTree(), speed: m.speed}
+		w.loseOutcomes(m)
 	}
 }
 
@@ -336,7 +351,7 @@ func (w *world) forceRelease() {
 	c := w.clients[w.rand.IntN(len(w.clients))]
 	target := attempt.Contender{Kind: c.kind, Dir: c.dirs[w.rand.IntN(len(c.dirs))]}
 	r := &attempt.Release{Contender: target, Force: true, Note: "forced", Rules: w.rules}
-	w.network = append(w.network, &call{name: "a forced release", release: r, start: func(bool) {}, answer: func(attempt.State) {}})
+	w.network = append(w.network, &call{name: "a forced release", release: r, start: func() {}, answer: func(attempt.State) {}})
 }
 
 // zooKeeperSession has no holds between two steps.

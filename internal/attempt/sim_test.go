@@ -2,7 +2,6 @@ package attempt_test
 
 import (
 	"flag"
-	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -16,21 +15,17 @@ import (
 
 var (
 	simSeed = flag.Uint64("sim.seed", 1, "first seed of the simulation")
-	simRuns = flag.Uint64("sim.runs", 50, "runs of TestNoRaceSimulation for each group of clients and storage format")
+	simRuns = flag.Uint64("sim.runs", 50, "runs of TestNoRaceSimulation for each group of clients and scenario")
 )
 
-// A scenario selects the clients and the storage format of a run.
+// A scenario selects the clients and the data of a run.
 type scenario struct {
 	recipes  []recipe
-	format   int  // 2, 3, or changing
+	migrates bool // the cluster soon restarts with znodes that have no attempts
 	numbered bool // clients number their attempts, and never use a request id again
 
-	wholeRequests      bool // all locks of a request are released together, and never by force
 	leavesWithoutToken bool
 }
-
-// changing is the format of a run that changes from format 2 to 3.
-const changing = 0
 
 var (
 	mutexes      = []recipe{mutex, mutex, mutex}
@@ -60,7 +55,9 @@ const (
 // run simulates a scenario until all is quiet, or until the first violation.
 func run(s scenario, rules rule.Set, seed uint64, trace bool) *world {
 	w := &world{scenario: s, rules: rules, rand: rand.New(rand.NewPCG(seed, 0)), tree: znode.NewTree(), forced: map[grant]bool{}}
-	w.format3 = map[int]int{2: math.MaxInt, 3: 0, changing: 5 + w.rand.IntN(15)}[s.format]
+	if s.migrates {
+		w.oldLog = 7 + w.rand.IntN(15)
+	}
 	w.odds = randomOdds(w.rand)
 	if trace {
 		w.trace = []string{}
@@ -95,7 +92,7 @@ func (w *world) check() {
 			}
 		}
 	}
-	if w.format == 3 && w.numbered {
+	if !w.migrates && w.numbered {
 		for _, r := range w.requests {
 			if r.over && !r.oneShot && !r.inner && r.hasZnode() {
 				w.fail("%s: %s", backAgain, r.id)
@@ -103,13 +100,11 @@ func (w *world) check() {
 		}
 	}
 	for _, dir := range []string{"/a", "/s/locks"} {
-		if n, ok := w.tree.Get(dir); ok && w.format == 3 && n.QueueLen() > maxQueue {
+		if n, ok := w.tree.Get(dir); ok && n.QueueLen() > maxQueue {
 			w.fail("%s has %d holders and waiters", dir, n.QueueLen())
 		}
 	}
-	if w.format == 3 || w.wholeRequests {
-		w.checkCycle()
-	}
+	w.checkCycle()
 }
 
 // checkHold checks the invariant. The leader's tree never has conflicting holders, so two clients can only believe that
@@ -172,7 +167,7 @@ func (w *world) checkAnswer(c *call, state attempt.State) {
 			x.Entry = attempt.EntryFor(c.release.RequestID)
 		}
 		// A late attempt can add a reentrant entry again, unless the cluster remembers that its request has ended.
-		if exists(x) && (x.Entry == "" || w.format == 3 && w.numbered) {
+		if exists(x) && (x.Entry == "" || !w.migrates && w.numbered) {
 			w.fail("%s: %s", falseRelease, x.Path)
 		}
 	case state == attempt.Refused && c.acquire.Parts[0].Entry == "" && exists(c.acquire.Parts[0].Contender):
@@ -220,18 +215,14 @@ func TestNoRaceSimulation(t *testing.T) {
 		"nested locks": nestedLocks, "a lock in the session of permits": nestedInWait, "one request id for two owners": keyedLocks,
 	} {
 		t.Run(name, func(t *testing.T) {
-			scenarios := []scenario{{format: 2}, {format: 3}, {format: changing}, {format: 3, numbered: true}, {format: changing, numbered: true}}
-			if name == "several locks" {
-				scenarios = append(scenarios, scenario{format: 2, wholeRequests: true})
-			}
-			for _, s := range scenarios {
+			for _, s := range []scenario{{}, {migrates: true}, {numbered: true}, {migrates: true, numbered: true}} {
 				s.recipes = recipes
 				w, seed, granted := find(s, rule.All, *simRuns)
 				if w != nil {
-					t.Fatalf("%s\nformat %d, numbered %t, -sim.seed %d: %s", strings.Join(w.trace, "\n"), s.format, s.numbered, seed, w.violation)
+					t.Fatalf("%s\nmigrates %t, numbered %t, -sim.seed %d: %s", strings.Join(w.trace, "\n"), s.migrates, s.numbered, seed, w.violation)
 				}
 				if granted < int(*simRuns) {
-					t.Errorf("format %d, numbered %t: only %d grants in %d runs", s.format, s.numbered, granted, *simRuns)
+					t.Errorf("migrates %t, numbered %t: only %d grants in %d runs", s.migrates, s.numbered, granted, *simRuns)
 				}
 			}
 		})
@@ -248,32 +239,25 @@ func TestNoRaceRulesTakenOut(t *testing.T) {
 		scenario scenario
 		want     string
 	}{
-		{"a late clean-up releases the permits of a repetition", without(rule.RemoveFoundOnlyWhileWaiting), scenario{recipes: semaphores, format: 2}, lostHold},
-		{"a late attempt releases the lock of its repetition", without(rule.RemoveFoundOnlyWhileWaiting), scenario{recipes: mutexes, format: 2}, lostHold},
-		{"a late attempt releases a reentrant acquire", without(rule.RemoveFoundOnlyWhileWaiting), scenario{recipes: reentrants, format: 2}, lostHold},
-		{"a late attempt removes a participant", without(rule.RemoveFoundOnlyWhileWaiting), scenario{recipes: participants, format: 2}, lostHold},
-		{"a release is answered and does nothing", without(rule.ChooseAgain), scenario{recipes: reentrants, format: 3, numbered: true}, falseRelease},
-		{"a refused client gets the lock", without(rule.RefuseAfterRemoval), scenario{recipes: mutexes, format: 2}, falseRefusal},
-		{"an attempt takes the lock after the release", without(rule.RejectEndedRequests), scenario{recipes: mutexes, format: 3, numbered: true}, backAgain},
-		{"a refusal ends a request that another attempt has begun", without(rule.EndOnlyWithoutZnode), scenario{recipes: mutexes, format: 3, numbered: true}, backAgain},
-		{"a request is withdrawn lock by lock while it is repeated", without(rule.WithdrawTogether), scenario{recipes: multiLocks, format: 2, wholeRequests: true}, cycle},
-		{"a request waits again for a lock that it has lost", without(rule.RejectPartialRequests), scenario{recipes: multiLocks, format: 3}, cycle},
-		{"a late enter counts for the next round", without(rule.RejectEndedRequests), scenario{recipes: participants, format: 3, numbered: true}, backAgain},
-		{"a late leave ends the next round", rule.All, scenario{recipes: participants, format: 3, numbered: true, leavesWithoutToken: true}, lostHold},
-		{"a caller that has gone removes the hold of another attempt", without(rule.WithdrawOwnAttempt), scenario{recipes: mutexes, format: 3}, lostHold},
-		{"a time-out removes a grant", without(rule.GrantBeatsTimeout), scenario{recipes: mutexes, format: 3}, lostHold},
-		{"a time-out removes a grant in format 2", without(rule.GrantBeatsTimeout), scenario{recipes: mutexes, format: 2}, lostHold},
-		{"an attempt returns the hold of another one, which then withdraws it", without(rule.JoinBeforeAnswer), scenario{recipes: reentrants, format: 3}, lostHold},
-		{"a withdrawal removes a hold from before the change of format", without(rule.MarkUnknownAttempts), scenario{recipes: readersAnd, format: changing}, lostHold},
-		{"a late clean-up removes the hold of a ticket from a keepalive", without(rule.JoinWithOtherTickets), scenario{recipes: mutexes, format: 3, numbered: true}, lostHold},
-		{"the same for permits in format 2", without(rule.JoinWithOtherTickets), scenario{recipes: semaphores, format: 2}, lostHold},
-		{"an acquire without a request id removes the hold of a ticket", without(rule.RespectWaits), scenario{recipes: mutexes, format: 2}, lostHold},
-		{"the same by closing its one-shot session", without(rule.RespectWaits), scenario{recipes: oneShots, format: 3}, lostHold},
-		{"an attempt leads again after a hand-over", without(rule.RememberHandOvers), scenario{recipes: candidates, format: 3, numbered: true}, backAgain},
-		{"an attempt takes the lock after the release of a ticket's hold", without(rule.WaitStandsForRequest), scenario{recipes: mutexes, format: 3, numbered: true}, backAgain},
-		{"the release of an inner lock ends the outer one", without(rule.KeepOuterHolds), scenario{recipes: nestedLocks, format: 3}, lostHold},
-		{"two owners with one request id get the same hold", without(rule.CompareOwners), scenario{recipes: keyedLocks, format: 3}, sharedHold},
-		{"a late release closes the one-shot session of the next hold", without(rule.CloseOnlyWithHold), scenario{recipes: oneShots, format: 3}, lostHold},
+		{"a release is answered and does nothing", without(rule.ChooseAgain), scenario{recipes: reentrants, numbered: true}, falseRelease},
+		{"a refused client gets the lock", without(rule.RefuseAfterRemoval), scenario{recipes: mutexes}, falseRefusal},
+		{"an attempt takes the lock after the release", without(rule.RejectEndedRequests), scenario{recipes: mutexes, numbered: true}, backAgain},
+		{"a refusal ends a request that another attempt has begun", without(rule.EndOnlyWithoutZnode), scenario{recipes: mutexes, numbered: true}, backAgain},
+		{"a request waits again for a lock that it has lost", without(rule.RejectPartialRequests), scenario{recipes: multiLocks}, cycle},
+		{"a late enter counts for the next round", without(rule.RejectEndedRequests), scenario{recipes: participants, numbered: true}, backAgain},
+		{"a late leave ends the next round", rule.All, scenario{recipes: participants, numbered: true, leavesWithoutToken: true}, lostHold},
+		{"a caller that has gone removes the hold of another attempt", without(rule.WithdrawOwnAttempt), scenario{recipes: mutexes}, lostHold},
+		{"a time-out removes a grant", without(rule.GrantBeatsTimeout), scenario{recipes: mutexes}, lostHold},
+		{"an attempt returns the hold of another one, which then withdraws it", without(rule.JoinBeforeAnswer), scenario{recipes: reentrants}, lostHold},
+		{"a withdrawal removes a hold from an older storage format", without(rule.MarkUnknownAttempts), scenario{recipes: readersAnd, migrates: true}, lostHold},
+		{"a late clean-up removes the hold of a ticket from a keepalive", without(rule.JoinWithOtherTickets), scenario{recipes: mutexes, numbered: true}, lostHold},
+		{"the same for permits", without(rule.JoinWithOtherTickets), scenario{recipes: semaphores}, lostHold},
+		{"an acquire without a request id closes the one-shot session of a ticket's hold", without(rule.RespectWaits), scenario{recipes: oneShots}, lostHold},
+		{"an attempt leads again after a hand-over", without(rule.RememberHandOvers), scenario{recipes: candidates, numbered: true}, backAgain},
+		{"an attempt takes the lock after the release of a ticket's hold", without(rule.WaitStandsForRequest), scenario{recipes: mutexes, numbered: true}, backAgain},
+		{"the release of an inner lock ends the outer one", without(rule.KeepOuterHolds), scenario{recipes: nestedLocks}, lostHold},
+		{"two owners with one request id get the same hold", without(rule.CompareOwners), scenario{recipes: keyedLocks}, sharedHold},
+		{"a late release closes the one-shot session of the next hold", without(rule.CloseOnlyWithHold), scenario{recipes: oneShots}, lostHold},
 	} {
 		t.Run(tt.accident, func(t *testing.T) {
 			w, seed, _ := find(tt.scenario, tt.rules, 20_000)

@@ -22,11 +22,7 @@ type cleanup struct {
 func (a *Acquire) CallerGone() { a.cleanup.callerGone = true }
 
 // OutcomeUnknown replaces Outcome if the member will never learn the outcome. Call CallerGone, too.
-func (a *Acquire) OutcomeUnknown() {
-	a.cleanup.unknown = true
-	// Before storage format 3, the tree does not show which attempt has created a znode.
-	a.cleanup.applied = a.cleanup.applied || a.Tracked || !a.Repeatable
-}
+func (a *Acquire) OutcomeUnknown() { a.cleanup.unknown, a.cleanup.applied = true, true }
 
 // MayHaveJoined reports whether a request of this attempt may have taken effect. If not, it needs no clean-up.
 func (a *Acquire) MayHaveJoined() bool { return a.cleanup.applied }
@@ -57,11 +53,11 @@ func (a *Acquire) giveUp(t *znode.Tree, waiter *znode.Node) Step {
 		p := &a.Parts[i]
 		n, _ := t.Get(p.Path)
 		// A znode that is older than the waiter belongs to an earlier grant, whose other locks have ended.
-		if n.Czxid() < waiter.Czxid() || !a.Tracked && a.isUsedLater(p, n) {
+		if n.Czxid() < waiter.Czxid() {
 			return a.decide(Uncertain)
 		}
 		op := a.removal(p, n)
-		op.TimeUp = a.Tracked
+		op.TimeUp = true
 		ops = append(ops, op)
 	}
 	return a.send(toGiveUp, CleanUp, ops...)
@@ -74,39 +70,17 @@ func (a *Acquire) checkWaiting(n *znode.Node) []znode.Op {
 		return []znode.Op{p.readyOp(failIfOpen)}
 	case p.Kind == Permits:
 		return nil // a grant deletes n, so the removal of n fails
-	case a.Tracked:
-		return []znode.Op{{Kind: znode.OpCheckWaiting, Path: n.Path(), Czxid: n.Czxid()}}
 	}
-	for ahead := range n.Parent().Blockers(n) {
-		return []znode.Op{{Kind: znode.OpCheck, Path: ahead.Path(), Version: -1}}
-	}
-	return nil
+	return []znode.Op{{Kind: znode.OpCheckWaiting, Path: n.Path(), Czxid: n.Czxid()}}
 }
 
 // removal returns the operation that withdraws the attempt from a part's znode n.
 func (a *Acquire) removal(p *Part, n *znode.Node) znode.Op {
-	op := znode.Op{Kind: znode.OpDelete, Path: n.Path(), Czxid: n.Czxid(), Version: -1, Own: true, Note: a.note}
+	op := znode.Op{Kind: znode.OpWithdraw, Path: n.Path(), Czxid: n.Czxid(), Version: -1, Own: true, Note: a.note, Attempt: a.attempt(p)}
 	if p.Entry != "" {
-		op.Data = withoutEntry(n.Data(), p.Entry)
-	}
-	if p.Entry != "" || !a.Tracked && !a.ignoresTickets() {
-		op.Version = n.Stat().Version
-	}
-	switch {
-	case a.Tracked:
-		op.Kind, op.Attempt = znode.OpWithdraw, a.attempt(p)
-	case op.Data != nil:
-		op.Kind = znode.OpSetData
+		op.Data, op.Version = withoutEntry(n.Data(), p.Entry), n.Stat().Version
 	}
 	return op
-}
-
-// isUsedLater reports whether another attempt has found n after this one. It is for storage formats 1 and 2.
-func (a *Acquire) isUsedLater(p *Part, n *znode.Node) bool {
-	if p.Entry != "" {
-		return !slices.Contains(Entries(n.Data()), a.ownEntry(p))
-	}
-	return n.Stat().Version != p.version && !a.ignoresTickets()
 }
 
 // cleanUp returns the next step after the caller has gone.
@@ -120,11 +94,7 @@ func (a *Acquire) cleanUp(t *znode.Tree) Step {
 		a.sent = toSync
 		return Step{State: CleanUp, Ops: []znode.Op{{Kind: znode.OpCheck, Path: "/", Version: -1}}}
 	case !c.removed:
-		withdrawal := a.withdrawUntracked
-		if a.Tracked {
-			withdrawal = a.withdrawTracked
-		}
-		if ops := withdrawal(t); len(ops) > 0 {
+		if ops := a.withdrawal(t); len(ops) > 0 {
 			return a.send(toWithdraw, CleanUp, ops...)
 		}
 	}
@@ -141,8 +111,8 @@ func (a *Acquire) cleanUp(t *znode.Tree) Step {
 	return Step{State: Done}
 }
 
-// withdrawTracked returns the operations that remove this attempt. The leader decides whether the znodes stay.
-func (a *Acquire) withdrawTracked(t *znode.Tree) (ops []znode.Op) {
+// withdrawal returns the operations that remove this attempt. The leader decides whether the znodes stay.
+func (a *Acquire) withdrawal(t *znode.Tree) (ops []znode.Op) {
 	for i := range a.Parts {
 		p := &a.Parts[i]
 		switch n := p.Find(t, p.UUID, 0); {
@@ -167,43 +137,6 @@ func (a *Acquire) withdrawTracked(t *znode.Tree) (ops []znode.Op) {
 
 func isTicket(a znode.Attempt) bool { return a.Ticket }
 
-// withdrawUntracked returns the operations that withdraw the attempt in storage formats 1 and 2. The version of a
-// znode shows only whether another attempt has found it later. So an attempt that has not created its znode cannot
-// know whether an earlier one has returned it as a hold, and removes it only while it waits.
-func (a *Acquire) withdrawUntracked(t *znode.Tree) (ops []znode.Op) {
-	nodes := make([]*znode.Node, len(a.Parts))
-	var waiter *znode.Node // the oldest one
-	for i := range a.Parts {
-		p := &a.Parts[i]
-		// A hand-over keeps a waiter's path. At another path, the request has its hold, or the client has begun it again.
-		moved := p.Contender
-		n, ok := moved.Locate(t)
-		if !ok || a.Repeatable && n.Path() != p.Path {
-			continue
-		}
-		if a.isUsedLater(p, n) {
-			return nil
-		}
-		if nodes[i] = n; a.waits(t, p, n) && (waiter == nil || n.Czxid() < waiter.Czxid()) {
-			waiter = n
-		}
-	}
-	var checks []znode.Op
-	for i, n := range nodes {
-		switch p := &a.Parts[i]; {
-		case n == nil:
-		case !a.Repeatable, !p.found && n.Czxid() == p.joined, a.Rules.Off(rule.RemoveFoundOnlyWhileWaiting):
-			ops = append(ops, a.removal(p, n))
-		case waiter != nil && n.Czxid() >= waiter.Czxid():
-			checks, ops = a.checkWaiting(waiter), append(ops, a.removal(p, n))
-		}
-	}
-	if a.Rules.Off(rule.WithdrawTogether) {
-		ops = ops[:min(len(ops), 1)]
-	}
-	return append(checks, ops...)
-}
-
 // withdrew handles the outcome of a request that withdraws the attempt, or is part of the clean-up.
 func (a *Acquire) withdrew(out *znode.Outcome) {
 	c := &a.cleanup
@@ -222,7 +155,7 @@ func (a *Acquire) withdrew(out *znode.Outcome) {
 	case out.Code == znode.ErrInUse:
 		a.verdict = Uncertain
 	case out.Code == znode.OK:
-		c.removed, a.verdict = a.Rules.On(rule.WithdrawTogether), Refused
+		c.removed, a.verdict = true, Refused
 	default: // the session has ended
 		c.removed, a.Rejection, a.verdict = true, *out, Rejected
 	}

@@ -46,6 +46,7 @@ type Readings struct {
 	LeaderSilent  bool          // the leader answers no pings
 	Lossy         bool          // this member has led, and loses large packets to its successor
 	Loaded        bool          // the tree has reached the quorum's revision since it was last loaded
+	Obstacle      string        // why the cluster is too old for this member to begin serving; empty: it is not
 	StorageFull   bool          // the disk is nearly full, or the data too large
 	Revision      int64         // the tree's revision
 	Lag           int64         // number of revisions that the tree still has to apply

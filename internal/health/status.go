@@ -9,6 +9,7 @@ type Status struct {
 	Quorum            bool
 	LeaderUnreachable bool
 	CaughtUp          bool
+	Obstacle          string
 	StorageFull       bool
 	SlowDisk          bool
 	Late              bool // a whole round of Sync is missing, which is too little evidence for a reason
@@ -22,7 +23,7 @@ func (s *State) Status(r Readings) Status {
 	}
 	return Status{
 		Quorum: r.QuorumAnswers && r.Leader != 0, LeaderUnreachable: r.LeaderSilent, CaughtUp: r.Loaded && r.Lag < maxLag && s.log != behind,
-		StorageFull: r.StorageFull, SlowDisk: s.disk.sentAway, Revision: r.Revision, Lag: r.Lag,
+		Obstacle: r.Obstacle, StorageFull: r.StorageFull, SlowDisk: s.disk.sentAway, Revision: r.Revision, Lag: r.Lag,
 		Late: s.sinceSync >= missedSync && r.SyncedAt == s.syncedAt && !r.Alone,
 	}
 }
@@ -36,6 +37,8 @@ func (s Status) Reason() (reason string, ready bool) {
 		return "no_quorum", false
 	case s.LeaderUnreachable:
 		return "leader_unreachable", false
+	case s.Obstacle != "":
+		return "old_cluster", false
 	case !s.CaughtUp:
 		return "not_caught_up", false
 	case s.StorageFull:

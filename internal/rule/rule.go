@@ -44,7 +44,6 @@ const (
 	GuardCheckpoints           // a checkpoint fails if another leader has taken over
 	GuardCheckpointProgress    // a checkpoint's transaction commits only directly after the previous one, and so at most once
 	RepeatUnfinishedCheckpoint // a checkpoint also writes the keys of an earlier, unfinished one
-	AgreeOnFormat              // the leader uses a storage format only when all members read it
 
 	// Forwarding.
 	AcceptStreamsWhileServing  // the leader accepts streams only while it serves
@@ -92,11 +91,7 @@ const (
 	JoinWithOtherTickets // a wait relies on its ticket only if an enqueue or a wait has returned that
 	RespectWaits         // an attempt without a request id does not remove a znode that a ticket's wait uses
 
-	// Attempts of requests, before storage format 3.
-	RemoveFoundOnlyWhileWaiting // an attempt removes a znode that it has not created only while that waits
-	WithdrawTogether            // all locks of a request are withdrawn in one commit
-
-	// Attempts of requests, in storage format 3.
+	// The attempts that the leader records.
 	WithdrawOwnAttempt    // a caller that has gone removes only its own attempt, and the znode only with the last one
 	GrantBeatsTimeout     // a request whose time is up is removed only while it waits
 	MarkUnknownAttempts   // a znode that attempts without ids have used stays when a known attempt is withdrawn

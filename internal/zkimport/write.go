@@ -18,8 +18,7 @@ import (
 // Write writes a Lockkeeper snapshot to path, which must be an empty file. The same files of ZooKeeper result in the same
 // bytes. After an error, the caller removes the file. Write stops when ctx ends.
 //
-// The snapshot has ZooKeeper's epoch, and the restore raises it. It has storage format 3, because earlier versions do
-// not know imported sessions.
+// The snapshot has ZooKeeper's epoch, and the restore raises it.
 func (im *Import) Write(ctx context.Context, path string) error {
 	if err := im.checkEpoch(); err != nil {
 		return err

@@ -16,12 +16,9 @@ type Batch struct {
 	Changes    []znode.Change
 }
 
-// AppendBatch appends the value of [BatchKey].
+// AppendBatch appends the value of [BatchKey]. It cannot write storage format 1.
 func AppendBatch(dst []byte, b *Batch) []byte {
-	dst = append(dst, byte(b.Format))
-	if b.Format >= Format2 {
-		dst = appendBool(dst, b.Checkpoint)
-	}
+	dst = appendBool(append(dst, byte(b.Format)), b.Checkpoint)
 	dst = appendInt64(dst, int64(b.Epoch))
 	dst = appendInt64(dst, int64(b.Number))
 	dst = appendInt64(dst, b.Zxid)

@@ -122,9 +122,7 @@ func (prev *changeContext) append(dst []byte, c *znode.Change) []byte {
 	}
 	f := fields{dst: dst, flags: head}
 	f.changeFields(c)
-	if prev.format >= Format2 {
-		f.bytes(changeData, &c.Data)
-	}
+	f.bytes(changeData, &c.Data)
 	binary.LittleEndian.PutUint32(f.dst[at:], f.flags)
 	return f.dst
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"reflect"
+	"slices"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -32,9 +33,21 @@ var (
 	guards        = codec[Guard]{name: "guard", append: AppendGuard, decode: DecodeGuard}
 	identity      = codec[Identity]{name: "identity", append: AppendIdentity, decode: DecodeIdentity}
 	registrations = codec[Registration]{name: "registration", append: AppendRegistration, decode: DecodeRegistration, manyEncodings: true}
-	batches       = codec[Batch]{name: "batch", append: byPointer(AppendBatch), decode: func(v []byte) (Batch, error) { return DecodeBatch(v, nil) }}
+	batches       = codec[Batch]{name: "batch", append: appendAnyBatch, decode: func(v []byte) (Batch, error) { return DecodeBatch(v, nil) }}
 	messages      = codec[Message]{name: "message", append: byPointer(AppendMessage), decode: DecodeMessage}
 )
+
+// appendAnyBatch also writes storage format 1, which has no data in its changes and no flag for checkpoints.
+func appendAnyBatch(dst []byte, b Batch) []byte {
+	if b.Format != Format1 {
+		return AppendBatch(dst, &b)
+	}
+	b.Changes = slices.Clone(b.Changes)
+	for i := range b.Changes {
+		b.Changes[i].Data = nil
+	}
+	return slices.Delete(AppendBatch(dst, &b), len(dst)+1, len(dst)+2)
+}
 
 func byPointer[T any](f func([]byte, *T) []byte) func([]byte, T) []byte {
 	return func(dst []byte, v T) []byte { return f(dst, &v) }

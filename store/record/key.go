@@ -19,7 +19,7 @@ const (
 	GuardKey    = Prefix + "w" // [Guard]: each batch compares and replaces it, so batches of former leaders fail
 	BatchKey    = Prefix + "b" // [Batch]: the changes of the last batch
 	MarkerKey   = Prefix + "t" // [Marker]: the last complete checkpoint; not in storage format 1
-	ProgressKey = Prefix + "p" // each transaction of a checkpoint compares and replaces it; earlier versions ignore it
+	ProgressKey = Prefix + "p" // each transaction of a checkpoint compares and replaces it
 )
 
 // A Kind is the kind of a key. The zero Kind means that the key does not belong to the store.

@@ -9,7 +9,7 @@ package record
 // So when the marker is written, the table has the whole state after the batch at Revision. Later
 // revisions of the table's keys belong to the next checkpoint, which may never be finished.
 type Marker struct {
-	// Revision is that of the last batch in the table. It is 0 in the marker with which the cluster leaves format 1.
+	// Revision is that of the last batch in the table. It is 0 if a takeover, a restore or an import has written the marker.
 	// The table is then current as of the marker's own revision, because every earlier batch also wrote the table.
 	Revision int64
 }

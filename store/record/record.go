@@ -31,7 +31,7 @@ import (
 // the storage format.
 const Version = 1
 
-// A Format is a storage format. docs/upgrading-older.md says which versions read each, and when a cluster switches.
+// A Format is a storage format. A member reads all of them, and writes only the newest.
 type Format byte
 
 // The storage formats.

@@ -63,7 +63,7 @@ func (w *Writer) checkpointDue(now time.Duration) bool {
 		every = min(every, diskFullInterval)
 	}
 	log := w.replica.pos.LogBytes
-	return w.format >= record.Format2 && w.checkpoint == nil && (log >= w.checkpointAfter || log > 0 && now-w.checkpointBegun >= every)
+	return w.checkpoint == nil && (log >= w.checkpointAfter || log > 0 && now-w.checkpointBegun >= every)
 }
 
 // startCheckpoint starts to write the checkpoint that a batch of this writer has announced.
@@ -187,10 +187,10 @@ func (r *Replica) beginCheckpoint(revision int64) {
 // errUnknownCheckpoint means that a marker completes a checkpoint other than the last one that this replica saw begin.
 var errUnknownCheckpoint = errors.New("the table belongs to another checkpoint")
 
-// markerWritten handles a revision that has written the marker: a checkpoint is complete, or the cluster
-// leaves storage format 1.
+// markerWritten handles a revision that has written the marker: a checkpoint is complete, or a takeover has
+// begun the cluster or migrated it from storage format 1.
 func (r *Replica) markerWritten(revision int64, marker record.Marker) error {
-	if marker.Revision == 0 { // the cluster leaves format 1
+	if marker.Revision == 0 { // a takeover
 		r.tree.TrackChanges()
 		r.pos.TableRev = revision
 		return nil
@@ -204,17 +204,13 @@ func (r *Replica) markerWritten(revision int64, marker record.Marker) error {
 	return nil
 }
 
-// CompleteTable returns the operations that convert a snapshot to storage format 1. They write all changes since the last
-// checkpoint to the keys of znodes, sessions and fences (the table), and delete [record.MarkerKey]. Format 1 does not
-// record a session's account and protocol, so CompleteTable clears these two fields. It returns nil if the snapshot has
-// format 1 already. It must not run concurrently with other methods.
+// CompleteTable returns the operations that write all changes since the last checkpoint to the keys of znodes, sessions and
+// fences (the table), and mark it as complete. It must not run concurrently with other methods.
 func (r *Replica) CompleteTable() []quorum.Op {
-	if r.pos.TableRev == 0 {
-		return nil
-	}
-	r.tree.ForgetClients()
 	var ops restoreOps
-	r.tree.WriteDiff(&ops)
-	ops.delete(record.MarkerKey)
+	if r.pos.TableRev != 0 { // format 1 has a complete table
+		r.tree.WriteDiff(&ops)
+	}
+	ops.put(record.MarkerKey, record.AppendMarker(ops.values, record.Marker{}))
 	return append(ops.counters.ops, ops.ops...)
 }

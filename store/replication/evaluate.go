@@ -129,10 +129,8 @@ func (w *Writer) newBatch(previous *inflightTxn) *znode.Batch {
 	}
 	batch := *slot
 	batch.Full, batch.EnforceQuota, batch.CloseLimit, batch.Rules = w.DiskFull, w.enforceQuota, w.maxEphemerals, w.rules
-	batch.OldFormat, batch.MaxBytes = w.format == record.Format1, w.maxBytes
-	if w.format >= record.Format3 {
-		batch.SetAccountShare(w.accountShare)
-	}
+	batch.MaxBytes = w.maxBytes
+	batch.SetAccountShare(w.accountShare)
 	if previous != nil && w.rules.On(rule.EvaluateAfterPreviousBatch) {
 		batch.SetPrevious(previous.batch)
 	}
@@ -260,13 +258,11 @@ func (w *Writer) rejectUnlogged(txn *inflightTxn, item queuedRequest, code znode
 
 // buildTxn converts a batch to an etcd transaction. The transaction shares no memory with the batch.
 func (w *Writer) buildTxn(t *inflightTxn) quorum.Txn {
-	ops := tableOps{values: make([]byte, 0, t.batch.Size()/2+guardBytes)} // Size also counts the keys of storage format 1
-	if w.format == record.Format1 {
-		ops.writeBatch(t.batch)
-	}
-	ops.put(record.GuardKey, record.AppendGuard(ops.values, record.Guard{Format: w.format, Epoch: w.epoch, Batch: t.number, Zxid: w.lastZxid}))
+	ops := tableOps{values: make([]byte, 0, t.batch.Size()/2+guardBytes)} // Size is generous
+	guard := record.Guard{Format: record.NewestFormat, Epoch: w.epoch, Batch: t.number, Zxid: w.lastZxid}
+	ops.put(record.GuardKey, record.AppendGuard(ops.values, guard))
 	ops.put(record.BatchKey, record.AppendBatch(ops.values, &record.Batch{
-		Format: w.format, Checkpoint: t.checkpoint, Epoch: w.epoch, Number: t.number, Zxid: w.lastZxid, Changes: t.batch.Changes(),
+		Format: record.NewestFormat, Checkpoint: t.checkpoint, Epoch: w.epoch, Number: t.number, Zxid: w.lastZxid, Changes: t.batch.Changes(),
 	}))
 	txn := quorum.Txn{Ops: ops.ops}
 	if w.rules.On(rule.GuardBatches) {

@@ -10,23 +10,7 @@ import (
 
 // In storage format 1, each batch also writes the keys of the znodes, child counters, sessions and fences that it changes:
 // the table, see [record.Marker]. The batch's list of changes omits the znodes' data, so only these keys have it. The first
-// version of Lockkeeper also omitted the ACLs. Clusters use this format until all members can read format 2.
-
-// writeBatch writes the table's keys that a batch changes.
-func (t *tableOps) writeBatch(batch *znode.Batch) {
-	for path, content := range batch.Nodes() {
-		t.WriteNode(path, content)
-	}
-	for path, counters := range batch.Counters() {
-		t.WriteCounters(path, counters)
-	}
-	for id, s := range batch.Sessions() {
-		t.WriteSession(id, s)
-	}
-	for name, token := range batch.Fences() {
-		t.WriteFence(name, token)
-	}
-}
+// version of Lockkeeper also omitted the ACLs. No leader writes this format, but a member that was behind can still apply it.
 
 // addContents adds the missing data and ACLs to the changes of a batch, from the znodes' keys. A key has only the last
 // value: if a batch changes a znode several times, each of its changes gets the last data.

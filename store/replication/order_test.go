@@ -28,13 +28,17 @@ func batchEvents(format record.Format, epoch, number uint64, counter int64, chan
 	zxid := int64(epoch)*ZxidsPerEpoch + counter
 	for i := range changes {
 		changes[i].Zxid = zxid
+		if format == record.Format1 {
+			changes[i].Data = nil
+		}
 	}
 	guard := record.Guard{Format: format, Epoch: epoch, Batch: number, Zxid: zxid}
 	batch := record.Batch{Format: format, Epoch: epoch, Number: number, Zxid: zxid, Changes: changes}
-	return []quorum.Event{
-		{Key: record.GuardKey, Value: record.AppendGuard(nil, guard)},
-		{Key: record.BatchKey, Value: record.AppendBatch(nil, &batch)},
+	value := record.AppendBatch(nil, &batch)
+	if format == record.Format1 {
+		value = slices.Delete(value, 1, 2) // it has no flag for checkpoints
 	}
+	return []quorum.Event{{Key: record.GuardKey, Value: record.AppendGuard(nil, guard)}, {Key: record.BatchKey, Value: value}}
 }
 
 // load loads the whole log, and lets the loader skip changes that do not fit.

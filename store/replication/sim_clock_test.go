@@ -41,11 +41,12 @@ func (w *world) checkTakeover(before Position) {
 }
 
 // The other runs begin with a leader, and their members' clocks agree. Here members with different clocks compete for the
-// first takeover.
+// first takeover, also for one that migrates older data.
 func TestNoRaceSimulationOfANewCluster(t *testing.T) {
 	p, n := evenProfile.with(map[int]int{stepClient: 0, stepLead: 10, stepLose: 4, stepDrop: 2, stepCrash: 2}), uint64(len(simClocks))
-	for i := range n * n * n {
-		w := newWorld(rule.All, p, record.NewestFormat)
+	for run := range 3 * n * n * n {
+		i := run / 3
+		w := newWorld(rule.All, p, record.Format1+record.Format(run%3))
 		w.members[0].clock, w.members[1].clock, w.members[2].clock = simClocks[i%n], simClocks[i/n%n], simClocks[i/n/n]
 		for _, seed := range seedsOf(*simSeed+i, simSteps/2) {
 			w.rng = rand.New(rand.NewPCG(seed, 1))
@@ -55,7 +56,7 @@ func TestNoRaceSimulationOfANewCluster(t *testing.T) {
 		w.drain()
 		w.stop()
 		if w.accident != "" {
-			t.Fatalf("run %d: %s", i, w.accident)
+			t.Fatalf("run %d: %s", run, w.accident)
 		}
 	}
 }

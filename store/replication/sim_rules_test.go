@@ -45,7 +45,6 @@ var ruleCases = []struct {
 	{name: "a checkpoint does not require its epoch", rules: rule.All.Without(rule.GuardCheckpoints), profile: storageProfile},
 	{name: "a checkpoint's transaction can commit twice", rules: rule.All.Without(rule.GuardCheckpointProgress), profile: slowProfile},
 	{name: "a checkpoint omits the keys of an unfinished one", want: "load", rules: rule.All.Without(rule.RepeatUnfinishedCheckpoint), profile: storageProfile},
-	{name: "a storage format is used before all members read it", want: "storage format", rules: rule.All.Without(rule.AgreeOnFormat), profile: evenProfile},
 	{name: "keepalives: the epoch is not checked", scene: deposedIdle, want: "two holders", rules: rule.All.Without(rule.CheckEpoch), profile: sessionProfile},
 	{name: "keepalives: no read index", scene: deposed, want: "two holders", rules: rule.All.Without(rule.ConfirmKeepAlives), profile: sessionProfile},
 	{name: "keepalives: confirmed by a running read index", scene: deposedReading, want: "two holders", rules: rule.All.Without(rule.ConfirmByLaterReadIndex), profile: sessionProfile},

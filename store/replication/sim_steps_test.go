@@ -35,7 +35,6 @@ const (
 	stepWrite             // a member writes to ZooKeeper connections
 	stepSemaphore         // a client uses the semaphore
 	stepCompact           // a leader compacts the log
-	stepUpgrade           // a member restarts with a later version
 	stepReopen            // a member gets a request that opens or closes reopenedSession
 	steps
 )
@@ -46,7 +45,7 @@ type profile [steps]int
 var evenProfile = profile{
 	stepSubmit: 6, stepClient: 10, stepSend: 10, stepUp: 16, stepDown: 12, stepNotice: 3, stepConnect: 4,
 	stepApply: 22, stepCommit: 12, stepDrop: 1, stepLose: 1, stepOutcome: 10, stepRead: 6, stepReadResult: 6,
-	stepLead: 2, stepTick: 8, stepTime: 3, stepPause: 1, stepCrash: 0, stepGroup: 2, stepSides: 2, stepWrite: 5, stepCompact: 1, stepUpgrade: 1,
+	stepLead: 2, stepTick: 8, stepTime: 3, stepPause: 1, stepCrash: 0, stepGroup: 2, stepSides: 2, stepWrite: 5, stepCompact: 1,
 }
 
 // with returns a copy of the profile with changed frequencies.
@@ -160,13 +159,6 @@ func (w *world) runStep(kind int, n *simMember) bool {
 		return w.writeZooKeeper(n)
 	case stepCompact:
 		return w.compact(n)
-	case stepUpgrade:
-		if n.reads == record.NewestFormat {
-			return false
-		}
-		n.reads += 1 + record.Format(w.rng.IntN(int(record.NewestFormat-n.reads)))
-		w.tracef("member %d is upgraded to storage format %d", n.id, n.reads)
-		w.crash(n)
 	case stepReopen:
 		w.reopen(n)
 	case stepSemaphore:

@@ -13,18 +13,17 @@ import (
 
 // Limits of the writer.
 const (
-	maxInflight         = 2                      // maximum number of batches that the tree does not show yet
-	batchBytes          = 256 << 10              // a batch ends at this size; a single larger request still fits
-	closesPerBatch      = 5000                   // one batch closes at most this many overdue sessions
-	ephemeralsPerBatch  = 200                    // approximate maximum of the closed sessions' ephemerals that one batch deletes
-	grantsPerBatch      = 512                    // maximum number of semaphore grants in one batch
-	semaphoresPerBatch  = 4096                   // one batch checks at most this many semaphores left over by earlier batches
-	maxTickGap          = 500 * time.Millisecond // a longer gap between ticks does not count against the sessions' TTLs
-	formatCheckInterval = 50 * time.Millisecond  // between checks whether all members read a newer format
-	retryPauseDropped   = 10 * time.Millisecond  // after a batch that etcd did not accept
-	ZxidsPerEpoch       = int64(1) << 32         // the high 32 bits of a zxid are its epoch
-	zxidReserve         = int64(1) << 20         // remaining zxids at which the writer raises the epoch
-	MaxEpoch            = uint64(1) << 21        // keeps zxids below 2^53, so that they are exact as JSON numbers
+	maxInflight        = 2                      // maximum number of batches that the tree does not show yet
+	batchBytes         = 256 << 10              // a batch ends at this size; a single larger request still fits
+	closesPerBatch     = 5000                   // one batch closes at most this many overdue sessions
+	ephemeralsPerBatch = 200                    // approximate maximum of the closed sessions' ephemerals that one batch deletes
+	grantsPerBatch     = 512                    // maximum number of semaphore grants in one batch
+	semaphoresPerBatch = 4096                   // one batch checks at most this many semaphores left over by earlier batches
+	maxTickGap         = 500 * time.Millisecond // a longer gap between ticks does not count against the sessions' TTLs
+	retryPauseDropped  = 10 * time.Millisecond  // after a batch that etcd did not accept
+	ZxidsPerEpoch      = int64(1) << 32         // the high 32 bits of a zxid are its epoch
+	zxidReserve        = int64(1) << 20         // remaining zxids at which the writer raises the epoch
+	MaxEpoch           = uint64(1) << 21        // keeps zxids below 2^53, so that they are exact as JSON numbers
 )
 
 // A StreamID identifies a forwarding stream within this process.
@@ -39,7 +38,6 @@ type Writer struct {
 	tracker      *deadline.Set
 	newIdentity  func() record.Identity // for a new cluster
 	wallClock    func() int64           // returns milliseconds since 1970
-	commonFormat func() record.Format   // see WriterConfig
 	enforceQuota bool                   // see WriterConfig
 	maxBytes     int64                  // see WriterConfig
 	accountShare int                    // see WriterConfig
@@ -61,8 +59,6 @@ type Writer struct {
 	batches   [maxInflight]*znode.Batch // reused in turn
 	batchTree *znode.Tree               // the tree that batches belong to
 
-	format            record.Format  // the storage format
-	nextFormat        time.Duration  // do not check before this time whether a newer format can be used
 	checkpoint        *checkpointRun // nil: none is being written
 	checkpointBegun   time.Duration  // when this writer began its last checkpoint or, if later, began to serve
 	checkpointResume  time.Duration  // write nothing of a checkpoint before this time; see pauseCheckpoints
@@ -134,7 +130,6 @@ type WriterConfig struct {
 	MaxBytes     int64                  // reject requests that add data while the tree stores more; 0: no limit
 	AccountShare int                    // percentage of the sessions and of MaxBytes that one account may use; 0: 100
 	TokensAbove  int64                  // a fencing token; the writer issues only greater ones
-	Format       func() record.Format   // returns the newest storage format that all members read
 	Rules        rule.Set               // the protocol's rules in force: all, except in the simulation
 
 	CheckpointEvery time.Duration // longest time between two checkpoints if anything has changed
@@ -144,9 +139,9 @@ type WriterConfig struct {
 func NewWriter(c WriterConfig) *Writer {
 	return &Writer{
 		self: c.Self, replica: c.Replica, tracker: c.Tracker, newIdentity: c.NewIdentity, wallClock: c.WallClock,
-		commonFormat: c.Format, checkpointEvery: c.CheckpointEvery, checkpointAfter: checkpointLogBytes, checkpointOps: checkpointTxnOps, enforceQuota: c.EnforceQuota, tokensAbove: c.TokensAbove, rules: c.Rules,
-		checkpointBackoff: checkpointBackoff,
-		maxBytes:          c.MaxBytes, accountShare: c.AccountShare, streams: map[StreamID]*stream{}, newestStream: map[uint64]StreamID{}, maxGrants: grantsPerBatch, maxEphemerals: ephemeralsPerBatch,
+		checkpointEvery: c.CheckpointEvery, checkpointAfter: checkpointLogBytes, checkpointOps: checkpointTxnOps,
+		checkpointBackoff: checkpointBackoff, enforceQuota: c.EnforceQuota, tokensAbove: c.TokensAbove, rules: c.Rules,
+		maxBytes: c.MaxBytes, accountShare: c.AccountShare, streams: map[StreamID]*stream{}, newestStream: map[uint64]StreamID{}, maxGrants: grantsPerBatch, maxEphemerals: ephemeralsPerBatch,
 	}
 }
 
@@ -181,10 +176,6 @@ func (w *Writer) Tick(now time.Duration) {
 	w.discountPause(now)
 	if w.lastTick = now; w.serving {
 		w.tracker.CheckLate(now)
-	}
-	if w.serving && w.format < record.NewestFormat && now >= w.nextFormat {
-		w.nextFormat = now + formatCheckInterval
-		w.forceTakeover = w.forceTakeover || w.commonFormat() > w.format // the takeover changes the format
 	}
 	w.step(now)
 }

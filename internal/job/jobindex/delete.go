@@ -66,7 +66,7 @@ func (x *Index) gapRuns(j *Job) bool {
 	return ok && (now == 0 || job.Blocks(time.UnixMilli(end), time.UnixMilli(gap.mtime), time.UnixMilli(now), 0))
 }
 
-// deletion returns the operations that delete j. All released versions know them.
+// deletion returns the operations that delete j.
 func (j *Job) deletion(t *znode.Tree) ([]znode.Op, error) {
 	path := "/" + j.Name
 	dir, ok := t.Get(path)

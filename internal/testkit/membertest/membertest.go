@@ -119,7 +119,7 @@ func (m *Member) start() (err error) {
 	m.Elections = election.New(c.Election)
 	m.Jobs = jobindex.New(m.Store)
 	c.Quorum.Register, c.Quorum.ServicePrefix = m.Store.RegisterForwarding, []string{store.ForwardServiceName}
-	c.Quorum.Formats = m.Store
+	c.Quorum.Format = int(record.NewestFormat)
 	if m.Quorum, err = quorum.Start(ctx, c.Quorum); err != nil {
 		return fmt.Errorf("start %s: %w", m.Name(), err)
 	}

@@ -37,6 +37,7 @@ func (d *diagnosis) unreadyRemedy() string {
 	return cmp.Or(map[string]string{
 		"no_quorum":          "see the checks quorum and link",
 		"leader_unreachable": "check the leader's --advertise-client, and the firewall before its --client-listen",
+		"old_cluster":        "see 'lockkeeper manual runbook#old_member'",
 		"not_caught_up":      "wait; if this lasts, see the checks disk, lag and link",
 		"shutting_down":      "wait until it has stopped, and start it again",
 	}[d.unready], "see its log")
