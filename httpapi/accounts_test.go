@@ -228,7 +228,7 @@ func TestAccountsWithTheSameNameCannotUseEachOthersTickets(t *testing.T) {
 	ticket, _ := hold["ticket"].(string)
 	end := strings.LastIndexByte(ticket, '.')
 	session, _ := other["session"].(string)
-	for forged, want := range map[string]int{ticket: http.StatusForbidden, ticket[:end]: http.StatusForbidden, ticket[:end+1] + session: http.StatusNotFound} {
+	for forged, want := range map[string]int{ticket: http.StatusForbidden, ticket[:end]: http.StatusBadRequest, ticket[:end+1] + session: http.StatusNotFound} {
 		if status, body := s.send(b, "GET", "/v1/tickets/"+forged, ""); status != want {
 			t.Errorf("GET another account's ticket %s: %d %v; want %d", forged, status, body, want)
 		}

@@ -210,17 +210,6 @@ func TestHolderLearnsOfEveryLoss(t *testing.T) {
 		audited = append(audited, "rest ann secret force_release [orders/mixed] ok")
 	})
 
-	t.Run("a ticket without a session", func(t *testing.T) {
-		m := auditedMember{t, m.cfg}
-		holder := m.openStream(ann)
-		ticket := holder.must(wire.Frame{Kind: wire.Enqueue, Name: "orders/old"}).Ticket
-		r := m.send(ops, "DELETE", "/v1/tickets/"+strings.TrimSuffix(ticket, "."+holder.id()), "")
-		if r["code"] != nil || len(holder.losses()) != 1 {
-			t.Errorf("leave: %v, and the holder has lost %v", r, holder.lost)
-		}
-		audited = append(audited, "rest ops secret force_release [orders/old] ok")
-	})
-
 	t.Run("only the holder downgrades", func(t *testing.T) {
 		m := auditedMember{t, m.cfg}
 		holder := m.openStream(ann)

@@ -30,11 +30,11 @@ func TestRestoreRaisesTheEpoch(t *testing.T) {
 			}
 			continue
 		}
-		if err != nil || epoch != tc.want || len(ops) != 3 || !ops[2].Delete {
+		if err != nil || epoch != tc.want || len(ops) != 4 || !ops[3].Delete {
 			t.Errorf("epoch %d, %d times = %d, %v, %v; want %d", tc.epoch, tc.times, epoch, ops, err, tc.want)
 			continue
 		}
-		if g, err := record.DecodeGuard(ops[1].Value); err != nil || g.Epoch != epoch || g.Zxid != int64(epoch)<<32 {
+		if g, err := record.DecodeGuard(ops[2].Value); err != nil || g.Format != record.Format3 || g.Epoch != epoch || g.Zxid != int64(epoch)<<32 {
 			t.Errorf("guard = %+v, %v; want epoch %d", g, err, epoch)
 		}
 	}
