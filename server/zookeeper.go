@@ -90,11 +90,11 @@ func (z *ZooKeeper) superDigest() (string, error) {
 	if z.SuperDigestFile == "" {
 		return "", nil
 	}
-	b, err := smallfile.Read(z.SuperDigestFile)
+	text, err := smallfile.ReadText(z.SuperDigestFile)
 	if err != nil {
 		return "", fmt.Errorf("--zookeeper-super-digest-file: %w", err)
 	}
-	digest := strings.TrimSpace(string(b))
+	digest := strings.TrimSpace(text)
 	if user, hash, ok := strings.Cut(digest, ":"); !ok || user == "" || hash == "" {
 		return "", fmt.Errorf("--zookeeper-super-digest-file: %s must contain a user and the digest of user:password, as \"super:DIGEST\". DIGEST is the base64 of the SHA-1 of user:password", z.SuperDigestFile)
 	}

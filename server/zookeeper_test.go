@@ -14,6 +14,7 @@ func TestSuperDigestMayNameAnyUser(t *testing.T) {
 	}{
 		{"super", "super:D/InIHSb7yEEbrWz8b9l71RjZJU=\n", true},
 		{"another user", "admin:D/InIHSb7yEEbrWz8b9l71RjZJU=\n", true},
+		{"a byte-order mark", "\ufeffsuper:D/InIHSb7yEEbrWz8b9l71RjZJU=\r\n", true},
 		{"no user", ":D/InIHSb7yEEbrWz8b9l71RjZJU=", false},
 		{"no digest", "super:", false},
 		{"a digest alone", "D/InIHSb7yEEbrWz8b9l71RjZJU=", false},
@@ -26,7 +27,7 @@ func TestSuperDigestMayNameAnyUser(t *testing.T) {
 			}
 			digest, err := z.superDigest()
 			switch {
-			case test.ok && (err != nil || digest != strings.TrimSpace(test.file)):
+			case test.ok && (err != nil || digest != strings.Trim(test.file, "\ufeff\r\n")):
 				t.Errorf("superDigest = %q, %v; want the content of the file", digest, err)
 			case !test.ok && (err == nil || !strings.HasPrefix(err.Error(), "--zookeeper-super-digest-file: ")):
 				t.Errorf("superDigest = %q, %v; want an error that begins with the flag", digest, err)

@@ -92,11 +92,11 @@ func (c *verifyConfig) load() (err error) {
 
 // readLogins returns the lines of a file that are not empty. Its errors never contain a line.
 func readLogins(path string) (logins []string, err error) {
-	text, err := smallfile.Read(path)
+	text, err := smallfile.ReadText(path)
 	if err != nil {
 		return nil, err
 	}
-	for i, line := range strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n") {
+	for i, line := range strings.Split(text, "\n") {
 		switch line = strings.TrimSuffix(line, "\r"); {
 		case strings.TrimSpace(line) == "":
 		case !strings.Contains(line, ":"):

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/pemfile"
 	"github.com/lockkeeper/lockkeeper/internal/redact"
+	"github.com/lockkeeper/lockkeeper/internal/smallfile"
 )
 
 // Files are the names of the files with which a client and the members identify each other. Empty names are not
@@ -58,10 +59,7 @@ func fileError(err error) error {
 // parseSecret returns the secret in the text of the secret file. Editors may have added a byte-order mark and line
 // breaks, and PowerShell saves UTF-16. The errors of parseSecret never contain the text.
 func (f Files) parseSecret(text string) (string, error) {
-	if strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") {
-		text = strings.ReplaceAll(text[2:], "\x00", "") // UTF-16 of ASCII
-	}
-	secret := strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
+	secret := strings.TrimSpace(smallfile.Decode(text))
 	switch {
 	case f.Secret == "":
 		return "", nil

@@ -68,6 +68,9 @@ func (f *File) Read() error {
 
 // Plain returns the text of a PEM file without what editors add: byte-order marks, the zero bytes of UTF-16, and spaces
 // around the lines. It also separates files that were joined without a line break.
+//
+// The parts of a joined file can have different encodings, as after PowerShell's >>. Decoding the whole file by its first
+// mark would silently lose the certificates of the other parts, so Plain keeps the ASCII characters instead.
 func Plain(text string) string {
 	ascii := strings.Map(func(r rune) rune {
 		if r == 0 || r > 127 { // PEM is ASCII, which in UTF-16 has a zero in every second byte

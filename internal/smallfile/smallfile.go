@@ -3,13 +3,13 @@
 package smallfile
 
 import (
-	"bytes"
-	"encoding/binary"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
-	"unicode/utf16"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // MaxBytes is about 70 times the size of a system's list of CAs.
@@ -32,30 +32,15 @@ func Read(name string) ([]byte, error) {
 	return text, err
 }
 
-// Byte-order marks.
-var (
-	markUTF8    = []byte{0xEF, 0xBB, 0xBF}
-	markUTF16LE = []byte{0xFF, 0xFE}
-	markUTF16BE = []byte{0xFE, 0xFF}
-)
-
-// CutMark removes the byte-order mark of a text, converts the text from UTF-16 to UTF-8 if the mark says so, and reports
-// whether it has found a mark. Other text is returned unchanged.
-func CutMark(text []byte) (rest []byte, found bool) {
-	switch {
-	case bytes.HasPrefix(text, markUTF16LE):
-		return fromUTF16(text[len(markUTF16LE):], binary.LittleEndian), true
-	case bytes.HasPrefix(text, markUTF16BE):
-		return fromUTF16(text[len(markUTF16BE):], binary.BigEndian), true
-	}
-	return bytes.CutPrefix(text, markUTF8)
+// ReadText is [Read] followed by [Decode].
+func ReadText(name string) (string, error) {
+	data, err := Read(name)
+	return Decode(string(data)), err
 }
 
-// fromUTF16 converts UTF-16 to UTF-8. It drops an odd last byte.
-func fromUTF16(text []byte, order binary.ByteOrder) []byte {
-	units := make([]uint16, len(text)/2)
-	for i := range units {
-		units[i] = order.Uint16(text[2*i:])
-	}
-	return []byte(string(utf16.Decode(units)))
+// Decode removes a byte-order mark, and converts UTF-16 to UTF-8 if the mark says so. It changes no other bytes, even if
+// they are not UTF-8, so a password or a file in Latin-1 stays as it is. Invalid UTF-16 becomes U+FFFD.
+func Decode(data string) string {
+	text, _, _ := transform.String(unicode.BOMOverride(transform.Nop), data) // these decoders reject no input
+	return text
 }

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lockkeeper/lockkeeper/internal/smallfile"
 )
 
 // versionDir is the subdirectory of dataDir and dataLogDir in which ZooKeeper keeps its files.
@@ -115,7 +117,7 @@ func readNumber(path string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	n, err := strconv.ParseUint(strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff")), 10, 32)
+	n, err := strconv.ParseUint(strings.TrimSpace(smallfile.Decode(string(text))), 10, 32)
 	if err != nil {
 		return 0, fmt.Errorf("%s: offset 0: %q is not a number: the file is damaged", path, text)
 	}

@@ -1,11 +1,9 @@
 package settings
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"regexp"
 	"slices"
 	"strings"
@@ -35,14 +33,11 @@ var (
 // A value is a string, a []any, a map[string]any, or nil for a key without a value. A scalar is always its text:
 // YAML's own types would turn 0660 into 432, and no into false.
 func ReadFile(file string) (map[string]any, error) {
-	text, err := readText(file)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, smallfile.ErrTooLarge) {
+	text, err := smallfile.ReadText(file)
+	if err != nil {
 		return nil, fmt.Errorf("--config: %w", err)
 	}
-	var values map[string]any
-	if err == nil {
-		values, err = parseYAML(text)
-	}
+	values, err := parseYAML(text)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
@@ -57,7 +52,7 @@ func ReadFile(file string) (map[string]any, error) {
 	return keys, nil
 }
 
-func parseYAML(text []byte) (map[string]any, error) {
+func parseYAML(text string) (map[string]any, error) {
 	documents, err := decodeDocuments(text)
 	switch {
 	case err == nil && len(documents) == 0:
@@ -70,28 +65,29 @@ func parseYAML(text []byte) (map[string]any, error) {
 			return nil, err
 		}
 		return e.mapping(documents[0])
-	case bytes.Contains(text, []byte(":\u00a0")):
+	case strings.Contains(text, ":\u00a0"):
 		return nil, errors.New("has a no-break space after a colon, as text from a web page may; replace it with a plain space")
-	case bytes.HasPrefix(text, []byte("```")):
+	case strings.HasPrefix(text, "```"):
 		return nil, errors.New("begins with ``` of a Markdown block; remove that line and the closing one")
-	case propertyLine.Match(text):
+	case propertyLine.MatchString(text):
 		return nil, errors.New("has lines of the form key=value, like ZooKeeper's zoo.cfg, but must be YAML with lines such as 'name: a'; 'lockkeeper serve --print-config' prints an example")
 	case err != nil:
-		return nil, explainTab(text, err)
+		return nil, explain(text, err)
 	}
 	return nil, errors.New("has no keys; write one setting on each line, such as 'log-level: warn'")
 }
 
-// explainTab adds the cause to a parser's error if that is an indentation with a tab. YAML allows some such lines, so the
-// search begins at the line that the error names.
-func explainTab(text []byte, err error) error {
-	if !tabError.MatchString(err.Error()) {
-		return err
-	}
+// explain adds the line and the fix to a parser's error that a wrong encoding or an indentation with a tab has caused.
+// YAML allows some tabs, so the search for them begins at the line that the error names.
+func explain(text string, err error) error {
+	isTabError := tabError.MatchString(err.Error())
 	var from int
 	_, _ = fmt.Sscanf(err.Error(), "yaml: line %d", &from) // an error in the first line names none
-	for i, line := range bytes.Split(text, []byte("\n")) {
-		if i+1 >= from && tabIndent.Match(line) {
+	for i, line := range strings.Split(text, "\n") {
+		switch {
+		case !utf8.ValidString(line) || strings.Contains(line, "\x00"):
+			return fmt.Errorf("line %d has a character that is not UTF-8 text; save the file as UTF-8", i+1)
+		case isTabError && i+1 >= from && tabIndent.MatchString(line):
 			return fmt.Errorf("%w; line %d is indented with a tab, which YAML does not allow, so indent it with spaces", err, i+1)
 		}
 	}
@@ -99,8 +95,8 @@ func explainTab(text []byte, err error) error {
 }
 
 // decodeDocuments returns the contents of the documents in text that are not empty. It stops at the second one.
-func decodeDocuments(text []byte) (contents []*yaml.Node, err error) {
-	decoder := yaml.NewDecoder(bytes.NewReader(text))
+func decodeDocuments(text string) (contents []*yaml.Node, err error) {
+	decoder := yaml.NewDecoder(strings.NewReader(text))
 	for len(contents) < 2 {
 		var document yaml.Node
 		switch err := decoder.Decode(&document); {
@@ -120,6 +116,10 @@ func decodeDocuments(text []byte) (contents []*yaml.Node, err error) {
 var plainTags = []string{"!!str", "!!int", "!!float", "!!bool", "!!null", "!!timestamp", "!!seq", "!!map", "!!merge"}
 
 // An expansion converts the nodes of one file to values, and replaces aliases.
+//
+// [yaml.Node.Decode] cannot do that for settings. Its limit counts aliases but not their bytes, its errors about aliases
+// name no line, and it drops a key such as null. It also reports each pair of equal keys, which takes 200 MB for a file
+// of 7 KB.
 type expansion struct {
 	marks map[position]bool // the exclamation marks of the file
 	alias *yaml.Node        // the outermost alias that is being replaced, or nil
@@ -141,9 +141,9 @@ func (e *expansion) checkTag(n *yaml.Node) error {
 // A position is a line and a column, as in a [yaml.Node].
 type position struct{ line, column int }
 
-func exclamationMarks(text []byte) map[position]bool {
+func exclamationMarks(text string) map[position]bool {
 	marks, at := map[position]bool{}, position{line: 1}
-	for _, r := range string(text) {
+	for _, r := range text {
 		at.column++
 		switch r {
 		case '!':
@@ -232,25 +232,4 @@ func (e *expansion) mapping(n *yaml.Node) (map[string]any, error) {
 		}
 	}
 	return values, nil
-}
-
-// readText reads a text file in UTF-8, or in UTF-16 with a byte-order mark, and returns it in UTF-8 without
-// the mark. Other encodings are errors.
-func readText(file string) ([]byte, error) {
-	text, err := smallfile.Read(file)
-	if err != nil {
-		return nil, err
-	}
-	text, hasMark := smallfile.CutMark(text)
-	if !hasMark && bytes.IndexByte(text, 0) >= 0 {
-		return nil, errors.New("is not UTF-8 text; save it as UTF-8")
-	}
-	for at := 0; at < len(text); {
-		r, size := utf8.DecodeRune(text[at:])
-		if r == utf8.RuneError && size == 1 {
-			return nil, fmt.Errorf("line %d has a character that is not UTF-8; save the file as UTF-8", 1+bytes.Count(text[:at], []byte("\n")))
-		}
-		at += size
-	}
-	return text, nil
 }

@@ -26,12 +26,10 @@ var (
 // readProperties reads a file as java.util.Properties does, and trims the values as ZooKeeper does. If a key is given
 // twice, the last value counts.
 func readProperties(file string) (map[string]property, error) {
-	content, err := smallfile.Read(file)
+	text, err := smallfile.ReadText(file) // the keys and values that matter are ASCII, so Latin-1 needs no conversion
 	if err != nil {
 		return nil, err
 	}
-	content, _ = smallfile.CutMark(content)
-	text := string(content) // the keys and values that matter are ASCII, so Latin-1 needs no conversion
 	if strings.Contains(text, "\x00") {
 		return nil, fmt.Errorf("%s is not a text file in UTF-8 or Latin-1", file)
 	}
