@@ -2,6 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { createSecureContext } from "node:tls";
+import { TextDecoder } from "node:util";
 import type { ClientOptions } from "./types.js";
 
 const variables = {
@@ -105,8 +106,8 @@ class SettingFile {
 
 // decodeText removes what editors add: a byte-order mark and line breaks. PowerShell saves UTF-16.
 function decodeText(bytes: Buffer): string {
-  const utf16 = ["fffe", "feff"].includes(bytes.toString("hex", 0, 2));
-  return (utf16 ? bytes.toString("latin1", 2).replaceAll("\0", "") : bytes.toString()).trim();
+  const encoding = { fffe: "utf-16le", feff: "utf-16be" }[bytes.toString("hex", 0, 2)];
+  return new TextDecoder(encoding).decode(bytes).trim();
 }
 
 function checkCertificate(text: string): void {

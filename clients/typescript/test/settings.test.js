@@ -140,7 +140,13 @@ test("calls reject invalid arguments", async (t) => {
 });
 
 test("a secret works as editors save it", async (t) => {
-  for (const content of [`${secret}\n`, `\ufeff${secret}\r\n`, Buffer.from(`\ufeff${secret}\r\n`, "utf16le")]) {
+  const marked = `\ufeff${secret}\r\n`;
+  for (const content of [
+    `${secret}\n`,
+    marked,
+    Buffer.from(marked, "utf16le"),
+    Buffer.from(marked, "utf16le").swap16(),
+  ]) {
     await takeLock(newClient(t, https, { caFile, secretFile: file("saved", content) }));
   }
 });
