@@ -75,6 +75,9 @@ func namedTopics(t *testing.T, tree string) map[string]string {
 			}
 		}
 	}
+	if tree != sourceTree {
+		delete(topics, "docs/upgrading-older.md") // only the help of 0.11.0 names it, and that binary has the page
+	}
 	if len(topics) < 20 {
 		t.Errorf("%s names only the topics %q", tree, topics)
 	}

@@ -113,7 +113,7 @@ func TestBlocksStopAtTheirFirstFailure(t *testing.T) {
 	negation := regexp.MustCompile(`(?m)^! (.*\|\n)?`)
 	for _, file := range []string{
 		packageReadme, "docs/backup.md", "docs/members.md", "docs/migration.md", "docs/monitoring.md", "docs/operations.md",
-		"docs/proxy.md", "docs/security.md", "docs/security-reference.md", "docs/upgrading.md", "docs/upgrading-older.md",
+		"docs/proxy.md", "docs/security.md", "docs/security-reference.md", "docs/upgrading.md",
 	} {
 		for _, block := range shellBlocks(t, file) {
 			block = negation.ReplaceAllString(block, "")
