@@ -54,9 +54,6 @@ linters:
   exclusions:
     generated: disable
     rules:
-      - path: _test\.go # our deprecated names are public, and need tests
-        text: 'SA1019: .*\.(Unlock|Forget|ReleaseByForce) is deprecated'
-        linters: [staticcheck]
       - path: cmd/lockkeeper/(main|script_test)\.go
         linters: [forbidigo]
       - path: _test\.go

@@ -125,8 +125,3 @@ func (h *Hold) Orphan() {
 		h.notifyState()
 	}
 }
-
-// Forget is the old name of Orphan.
-//
-// Deprecated: use Orphan.
-func (h *Hold) Forget() { h.Orphan() }

@@ -66,11 +66,6 @@ type LockRef struct {
 	Since time.Time // when it was granted or, as far as is known, when the wait began; by the service's clock
 }
 
-// Stand is the old name of LockRef.
-//
-// Deprecated: use LockRef.
-type Stand = LockRef
-
 // A Link is one actor in a cycle or chain of waits. An actor is a session together with the owner that its
 // requests name.
 type Link struct {
@@ -82,11 +77,6 @@ type Link struct {
 	// but ahead of the previous link. Zero if a chain begins with this link's own wait.
 	Holds LockRef
 	Waits LockRef // the lock that this actor waits for; zero for the last link of a chain
-
-	// Door is the old name of Protocol.
-	//
-	// Deprecated: use Protocol.
-	Door string
 }
 
 // Who returns the link's owner, or its session if it has no owner.
@@ -202,7 +192,7 @@ func linksFromWire(list []wire.Link) (result []Link) {
 }
 
 func linkFromWire(f *wire.Link) Link {
-	k := Link{Session: SessionID(f.Session), Owner: f.Owner, Protocol: f.Door, Door: f.Door}
+	k := Link{Session: SessionID(f.Session), Owner: f.Owner, Protocol: f.Door}
 	if f.Holds != "" {
 		k.Holds = LockRef{Name: f.Holds, Token: Token(f.HoldsToken), Holds: f.HoldsState == wire.Held, Since: timeFromMillis(f.HoldsSinceMS)}
 	}

@@ -134,17 +134,9 @@ func (b *DoubleBarrier) State(ctx context.Context) (DoubleBarrierState, error) {
 		c := &answer.Contenders[i]
 		state.Participants = append(state.Participants, Participant{
 			ID: c.Znode, Session: SessionID(c.Session), Owner: c.Owner, Protocol: c.Door, Since: timeFromMillis(c.EnqueuedMS),
-			Door: c.Door,
 		})
 	}
 	return state, nil
-}
-
-// Gathering is the old name of State.
-//
-// Deprecated: use State.
-func (b *DoubleBarrier) Gathering(ctx context.Context) (DoubleBarrierState, error) {
-	return b.State(ctx)
 }
 
 // A BarrierCountError reports that the other participants of a double barrier wait for a different number
@@ -171,11 +163,6 @@ type DoubleBarrierState struct {
 	Revision     int64 // of the service's tree; grows with every change
 }
 
-// Gathering is the old name of DoubleBarrierState.
-//
-// Deprecated: use DoubleBarrierState.
-type Gathering = DoubleBarrierState
-
 // A Participant is one participant of a double barrier, from any kind of client.
 type Participant struct {
 	ID       string // name of its znode, below that of the barrier
@@ -183,9 +170,4 @@ type Participant struct {
 	Owner    string
 	Protocol string    // "rest", "stream" or "zookeeper"
 	Since    time.Time // when it entered, by the service's clock
-
-	// Door is the old name of Protocol.
-	//
-	// Deprecated: use Protocol.
-	Door string
 }

@@ -139,16 +139,15 @@ func TestOnlyInterruptedWorkKeepsItsLock(t *testing.T) {
 			return held
 		}
 	}
-	end := func(f func(*Mutex, *Hold) error, want error, opts ...LockOption) func(*testing.T, *Client) Token {
+	end := func(f func(*Hold) error, want error, opts ...LockOption) func(*testing.T, *Client) Token {
 		return func(t *testing.T, c *Client) Token {
 			t.Helper()
-			m := c.Mutex("x", opts...)
-			h := lock(t, m)
-			wantError(t, "the end of the hold", f(m, h), want)
+			h := lock(t, c.Mutex("x", opts...))
+			wantError(t, "the end of the hold", f(h), want)
 			return h.Token()
 		}
 	}
-	hang := func(_ *Mutex, h *Hold) error {
+	hang := func(h *Hold) error {
 		<-h.Lost()
 		return h.Unlock(context.Background())
 	}
@@ -162,10 +161,9 @@ func TestOnlyInterruptedWorkKeepsItsLock(t *testing.T) {
 		{"Do fails", do(false, errors.New("out of stock")), false},
 		{"Do is cancelled", do(true, context.Canceled), true},
 		{"Do is cancelled, and ignores that", do(true, nil), true},
-		{"Unlock", end(func(_ *Mutex, h *Hold) error { return h.Unlock(context.Background()) }, nil), false},
-		{"Release", end(func(_ *Mutex, h *Hold) error { return h.Release() }, nil), false},
-		{"Unlock after a cancellation", end(func(_ *Mutex, h *Hold) error { return h.Unlock(endedContext()) }, ErrUncertain), true},
-		{"Mutex.Unlock after a cancellation", end(func(m *Mutex, _ *Hold) error { return m.unlock(endedContext()) }, ErrUncertain), true},
+		{"Unlock", end(func(h *Hold) error { return h.Unlock(context.Background()) }, nil), false},
+		{"Release", end(func(h *Hold) error { return h.Release() }, nil), false},
+		{"Unlock after a cancellation", end(func(h *Hold) error { return h.Unlock(endedContext()) }, ErrUncertain), true},
 		{"a time limit", end(hang, ErrMaxHold, WithMaxHold(time.Nanosecond)), true},
 		{"no progress", end(hang, ErrNoProgress, WithProgress(stuck, time.Nanosecond)), true},
 	} {

@@ -137,8 +137,11 @@ func TestGapIsCheckedAndStoredUnderTheLock(t *testing.T) {
 			return serve(s, r)
 		}
 		m := f.client(t).Mutex("job")
-		wantError(t, "the first TryLockOnce", errorOf(m.TryLockOnce(t.Context(), time.Hour)), nil)
-		wantError(t, "Unlock", m.Unlock(t.Context()), nil)
+		h, err := m.TryLockOnce(t.Context(), time.Hour)
+		if err != nil {
+			t.Fatal(err)
+		}
+		wantError(t, "Unlock", h.Unlock(t.Context()), nil)
 		wantError(t, "the second TryLockOnce", errorOf(m.TryLockOnce(t.Context(), time.Hour)), ErrTooSoon)
 	})
 }

@@ -160,8 +160,7 @@ func WithOwner(owner string) Option { return func(c *config) { c.owner = owner }
 // member, pauses of this process of more than a second, lost sessions, and lost holds that no member has reported.
 //
 // By default the client logs only to [slog.Default], and only a warning if [Dial] or another call waits 5 seconds for a
-// connection, or waits for room at a member, if the time of [WithExpect] cannot be stored, or if [Mutex.Unlock] cannot
-// identify its caller's hold.
+// connection, or waits for room at a member, or if the time of [WithExpect] cannot be stored.
 func WithLogger(log *slog.Logger) Option {
 	return func(c *config) {
 		if log != nil {

@@ -48,11 +48,6 @@ type Contender struct {
 	ExpectedWait time.Duration // estimated from the lock's recent holds; 0: not known, or it holds the lock
 	Value        string        // of a candidate in an election
 	Priority     int           // of a candidate in an election
-
-	// Door is the old name of Protocol.
-	//
-	// Deprecated: use Protocol.
-	Door string
 }
 
 // Who returns the contender's owner. If that is empty, it returns Value, and if both are empty, the session.
@@ -103,7 +98,7 @@ func (w Wait) String() string {
 func contenderFromWire(c *wire.Contender) Contender {
 	return Contender{
 		Token: Token(c.Token), Session: SessionID(c.Session), Holds: c.State == wire.Held, Position: int(c.Position),
-		Owner: c.Owner, Reason: c.Reason, Metadata: c.Metadata, Protocol: c.Door, Door: c.Door,
+		Owner: c.Owner, Reason: c.Reason, Metadata: c.Metadata, Protocol: c.Door,
 		Enqueued: timeFromMillis(c.EnqueuedMS), Since: timeFromMillis(c.SinceMS), Znode: c.Znode, Permits: int(c.Permits),
 		ExpectedWait: time.Duration(c.ExpectedMS) * time.Millisecond,
 		Value:        c.Value, Priority: int(c.Priority),

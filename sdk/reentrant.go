@@ -2,7 +2,6 @@ package sdk
 
 import (
 	"context"
-	"slices"
 	"sync"
 )
 
@@ -18,7 +17,7 @@ type reentrantLock struct {
 	wait        *Wait         // the place of the owner's request in the queue; nil: none, or not known yet
 	waitChanged chan struct{} // closed when wait is set or cleared
 
-	mu   sync.Mutex // guards hold, and the lockCount and callers of its holds
+	mu   sync.Mutex // guards hold, and the lockCount of its holds
 	hold *Hold      // the hold that Lock may return again; nil: none
 }
 
@@ -137,9 +136,6 @@ func (r *reentrantLock) enter() *Hold {
 		return nil
 	}
 	r.hold.lockCount++
-	if n := len(r.hold.callers); n > 0 && n < maxTurns {
-		r.hold.callers = append(r.hold.callers, goroutineID())
-	}
 	return r.hold
 }
 
@@ -147,11 +143,6 @@ func (r *reentrantLock) enter() *Hold {
 func (r *reentrantLock) exit(h *Hold) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(h.callers) > 0 {
-		if i := slices.Index(h.callers, goroutineID()); i >= 0 {
-			h.callers = slices.Delete(h.callers, i, i+1)
-		}
-	}
 	if h.lockCount--; h.lockCount > 0 && h.Err() == nil {
 		return true
 	}
@@ -159,36 +150,11 @@ func (r *reentrantLock) exit(h *Hold) bool {
 	return false
 }
 
-// unlocksDue returns how many calls of Unlock the hold needs. Only a reentrant lock counts them: for others it is always 1.
-func (h *Hold) unlocksDue() int {
-	if h.reentrant == nil {
-		return 1
-	}
-	h.reentrant.mu.Lock()
-	defer h.reentrant.mu.Unlock()
-	return max(h.lockCount, 0)
-}
-
-// trackCaller makes a reentrant hold count its calls for each goroutine, beginning with this one's Lock.
-func (h *Hold) trackCaller(goroutine string) {
-	if h.reentrant == nil {
-		return
-	}
-	h.reentrant.mu.Lock()
-	defer h.reentrant.mu.Unlock()
-	if len(h.callers) < maxTurns && !slices.Contains(h.callers, goroutine) {
-		h.callers = append(h.callers, goroutine)
-	}
-}
-
-// callerHasLeft reports whether a goroutine of trackCaller has unlocked a reentrant hold as often as it has locked it.
-func (h *Hold) callerHasLeft(goroutine string) bool {
-	if h.reentrant == nil {
-		return false
-	}
-	h.reentrant.mu.Lock()
-	defer h.reentrant.mu.Unlock()
-	return !slices.Contains(h.callers, goroutine)
+// needsUnlock reports whether a Lock call that has returned the hold still needs its Unlock.
+func (r *reentrantLock) needsUnlock(h *Hold) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return h.lockCount > 0
 }
 
 // preventReentry prevents further Lock calls from returning the hold. Each earlier Lock call still needs its

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
 
 func TestLastUnlockReleasesAReentrantLock(t *testing.T) {
@@ -17,12 +19,12 @@ func TestLastUnlockReleasesAReentrantLock(t *testing.T) {
 			t.Fatal("the second Lock returned another hold")
 		}
 		for _, want := range []State{Held, Released} {
-			if err := m.Unlock(t.Context()); err != nil {
+			if err := h.Unlock(t.Context()); err != nil {
 				t.Errorf("Unlock = %v", err)
 			}
 			wantState(t, h, want)
 		}
-		wantError(t, "a third Unlock", m.Unlock(t.Context()), ErrNotHeld)
+		wantError(t, "a third Unlock", h.Unlock(t.Context()), ErrNotHeld)
 	})
 }
 
@@ -139,5 +141,20 @@ func TestWriterDoesNotEnterTheHoldOfAReader(t *testing.T) {
 		m := newFakeCluster(fakeTTL).client(t).RWMutex("x", WithReentrant(), WithLockOwner("thread"))
 		wantError(t, "RLock", errorOf(m.RLock(t.Context())), nil)
 		wantError(t, "TryLock", errorOf(m.TryLock(t.Context())), ErrHeld)
+	})
+}
+
+func TestRepeatedUnlockOfAReentrantHoldWaitsForTheOutcome(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster(fakeTTL)
+		f.delay = func(request *wire.Frame) bool { return request.Kind == wire.Release }
+		m := f.client(t).Mutex("x", WithReentrant())
+		lock(t, m)
+		h := lock(t, m)
+		for _, want := range []error{nil, ErrUncertain, ErrUncertain} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+			wantError(t, "Unlock", h.Unlock(ctx), want)
+			cancel()
+		}
 	})
 }

@@ -190,13 +190,12 @@ func TestUnlockWithoutAnAnswerContinuesInTheBackground(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(fakeTTL)
 		c := f.client(t)
-		m := c.Mutex("x")
-		h := lock(t, m)
+		h := lock(t, c.Mutex("x"))
 		f.locked(func() { f.down[memberA], f.down[memberB] = true, true })
 		f.cut()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		wantError(t, "Unlock", m.Unlock(ctx), ErrUncertain)
+		wantError(t, "Unlock", h.Unlock(ctx), ErrUncertain)
 		wantState(t, h, Uncertain)
 		wantError(t, "Err", h.Err(), ErrReleased)
 		f.locked(func() { clear(f.down) })
@@ -204,7 +203,7 @@ func TestUnlockWithoutAnAnswerContinuesInTheBackground(t *testing.T) {
 		if _, n := f.queue("x"); n != 0 {
 			t.Errorf("%d entries left in the queue", n)
 		}
-		if err := m.Unlock(t.Context()); err != nil {
+		if err := h.Unlock(t.Context()); err != nil {
 			t.Errorf("second Unlock = %v", err)
 		}
 		wantState(t, h, Released)

@@ -62,11 +62,6 @@ func WithLimit(limit int) LockOption {
 	}
 }
 
-// WithPermits is the old name of WithLimit.
-//
-// Deprecated: use WithLimit.
-func WithPermits(limit int) LockOption { return WithLimit(limit) }
-
 const maxPermits = 1<<31 - 1
 
 // A Semaphore is a number of permits that several clients share. Its methods are safe for concurrent use.
@@ -107,13 +102,6 @@ func (s *Semaphore) Release(ctx context.Context, h *Hold) error { return h.Unloc
 func (s *Semaphore) ForceRelease(ctx context.Context, token Token, reason string) error {
 	f := wire.Frame{Kind: wire.ReleasePermits, Name: s.mutex.name, Token: int64(token), Reason: reason}
 	return annotate(fmt.Sprintf("force the release of token %d of", token), s.mutex.name, s.mutex.client.sendForcedRelease(ctx, f))
-}
-
-// ReleaseByForce is the old name of ForceRelease.
-//
-// Deprecated: use ForceRelease.
-func (s *Semaphore) ReleaseByForce(ctx context.Context, token Token, reason string) error {
-	return s.ForceRelease(ctx, token, reason)
 }
 
 // Enqueue joins the queue for n permits and returns without waiting for them. It works like

@@ -56,7 +56,7 @@ func (t *Ticket) Wait(ctx context.Context) (*Hold, error) {
 	if err != nil {
 		return nil, annotate("wait for", t.mutex.name, err)
 	}
-	return t.mutex.remember(h), nil
+	return h, nil
 }
 
 func (t *Ticket) wait(ctx context.Context) (*Hold, error) {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/sdk"
@@ -35,8 +36,6 @@ var acquireActions = []action{
 	{"Mutex.Do", locks, 1, doWithOptions},
 	{"Client.Once", locks, 1, once},
 	{"Client.Locker", locks, 1, lockLocker},
-	{"goroutines share a Mutex", locks, 1, share(mutexSection)},
-	{"goroutines share a Locker", locks, 1, share(lockerSection)},
 	{"Mutex.Enqueue", locks, 8, enqueue},
 	{"Semaphore.Enqueue", semaphores, 8, enqueuePermits},
 	{"Ticket.Wait", locks | semaphores, 12, about(tickets, waitForTicket)},
@@ -156,7 +155,7 @@ func lockMutex(blocking bool, lock func(*sdk.Mutex, context.Context) (*sdk.Hold,
 		q := s.request(locks, blocking)
 		m := q.Mutex(q.name, q.options...)
 		for range oneOf(s, 1, 1, 1, 2) { // also twice at once, which a reentrant lock counts
-			s.acquire(q.text, q.wait, hold{mutex: m}, func(ctx context.Context) (*sdk.Hold, error) { return lock(m, ctx) })
+			s.acquire(q.text, q.wait, hold{}, func(ctx context.Context) (*sdk.Hold, error) { return lock(m, ctx) })
 		}
 	}
 }
@@ -278,21 +277,31 @@ func lockLocker(s *sequence) {
 	s.call(name, &wait{names: []string{name}, tag: tag}, func(context.Context) error { return lockOrRecover(locker) })
 }
 
+// lockOrRecover returns the final error with which a Locker panics.
+func lockOrRecover(l sync.Locker) (err error) {
+	defer func() {
+		if reason := recover(); reason != nil {
+			err = reason.(error) // any other panic must end the test
+		}
+	}()
+	l.Lock()
+	return nil
+}
+
 func enqueue(s *sequence) {
 	q := s.request(locks, tries)
-	m := q.Mutex(q.name, q.options...)
-	s.takeTicket(q, 0, m, m.Enqueue)
+	s.takeTicket(q, 0, q.Mutex(q.name, q.options...).Enqueue)
 }
 
 func enqueuePermits(s *sequence) {
 	q, n := s.request(semaphores, tries), oneOf(s, 1, 2)
 	q.text += fmt.Sprint(" permits=", n)
-	s.takeTicket(q, n, nil, func(ctx context.Context) (*sdk.Ticket, error) {
+	s.takeTicket(q, n, func(ctx context.Context) (*sdk.Ticket, error) {
 		return q.Semaphore(q.name, q.options...).Enqueue(ctx, n)
 	})
 }
 
-func (s *sequence) takeTicket(q *request, permits int, m *sdk.Mutex, enqueue func(context.Context) (*sdk.Ticket, error)) {
+func (s *sequence) takeTicket(q *request, permits int, enqueue func(context.Context) (*sdk.Ticket, error)) {
 	s.call(q.text, q.wait, func(ctx context.Context) error {
 		t, err := enqueue(ctx)
 		if err != nil {
@@ -302,7 +311,7 @@ func (s *sequence) takeTicket(q *request, permits int, m *sdk.Mutex, enqueue fun
 		e.Metadata = map[string]string{"step": q.wait.tag}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.tickets = append(s.tickets, &ticket{entry: e, ticket: t, mutex: m, session: q.session})
+		s.tickets = append(s.tickets, &ticket{entry: e, ticket: t, session: q.session})
 		if e.Token != 0 {
 			s.see(e)
 		}
@@ -316,7 +325,7 @@ func waitForTicket(s *sequence, t *ticket) {
 	s.call(t.String(), &wait{names: []string{t.Name}, tag: t.tag()}, func(ctx context.Context) error {
 		granted, err := t.ticket.Wait(ctx)
 		if err == nil {
-			s.add(granted, hold{mutex: t.mutex})
+			s.add(granted, hold{})
 			s.locked(func() { t.over = true })
 		}
 		return err

@@ -23,7 +23,7 @@ const (
 	// The actions use these to create their objects.
 	constructors = `Client.Mutex Client.RWMutex Client.MultiLock Client.Semaphore Client.Election Client.DoubleBarrier Client.Session
 		Session.Mutex Session.RWMutex Session.MultiLock Session.Semaphore Session.Election Session.DoubleBarrier
-		WithMetadata WithLimit WithPermits OnState`
+		WithMetadata WithLimit OnState`
 
 	readers = `Client.Owner Client.Endpoint Client.ClusterID Client.Queue Client.Blockers Client.Deadlocks Client.Events
 		Session.ID Session.TTL Session.Grace Session.Context Session.Lost Session.Err Session.Deadline
@@ -31,7 +31,7 @@ const (
 		MultiHold.Holds MultiHold.Token MultiHold.Context MultiHold.Lost MultiHold.Session MultiHold.Deadline MultiHold.Err
 		Term.Name Term.Token Term.Value Term.Context Term.Lost Term.Err Term.State Term.Deadline Term.Hold Term.Asked
 		Ticket.Name Ticket.Token Ticket.Position Ticket.ExpectedWait Ticket.Blockers
-		Mutex.Name RWMutex.Name Semaphore.Name Semaphore.View DoubleBarrier.Name DoubleBarrier.State DoubleBarrier.Gathering
+		Mutex.Name RWMutex.Name Semaphore.Name Semaphore.View DoubleBarrier.Name DoubleBarrier.State
 		Election.Name Election.Leader Election.Candidates Election.Observe Observation.Next Observation.All
 		Subscription.Next Subscription.All Contender.Who Link.Who Queue.Holder Client.LastRun Run.Hold`
 

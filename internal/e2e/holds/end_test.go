@@ -16,9 +16,7 @@ var endActions = []action{
 	{"cancel", allRecipes, 4, cancelCall},
 	{"Hold.Unlock", queues, 6, onHold(anyHold, func(ctx context.Context, h *hold) error { return h.hold.Unlock(ctx) })},
 	{"Hold.Release", queues, 8, about(holds(anyHold), func(s *sequence, h *hold) { s.atOnce(h, h.hold.Release) })},
-	{"Hold.Orphan", queues, 2, about(holds(anyHold), orphan((*sdk.Hold).Orphan))},
-	{"Hold.Forget", queues, 1, about(holds(anyHold), orphan((*sdk.Hold).Forget))},
-	{"Mutex.Unlock", locks, 3, about(holds(hasMutex), unlockMutex)},
+	{"Hold.Orphan", queues, 3, about(holds(anyHold), orphan)},
 	{"Locker.Unlock", locks, 2, unlockLocker},
 	{"RWMutex.Downgrade", locks, 4, about(holds(hasRWMutex), downgrade)},
 	{"MultiHold.Unlock", locks, 4, onHold(isMulti, func(ctx context.Context, h *hold) error { return h.multi.Unlock(ctx) })},
@@ -31,15 +29,13 @@ var endActions = []action{
 	{"Ticket.Leave", locks | semaphores, 4, about(tickets, leaveQueue)},
 	{"DoubleBarrier.Leave", barriers, 8, about(func(s *sequence) []*participant { return s.participants }, leaveBarrier)},
 	{"Client.ForceRelease", locks | elections, 2, about(seen(locks), forceRelease)},
-	{"Semaphore.ForceRelease", semaphores, 2, about(seen(semaphores), forcePermits((*sdk.Semaphore).ForceRelease))},
-	{"Semaphore.ReleaseByForce", semaphores, 1, about(seen(semaphores), forcePermits((*sdk.Semaphore).ReleaseByForce))},
+	{"Semaphore.ForceRelease", semaphores, 3, about(seen(semaphores), forcePermits)},
 	{"Session.Close", allRecipes, 1, closeSession},
 	{"Session.Orphan", allRecipes, 1, orphanSession},
 	{"Client.Close", allRecipes, 1, closeClient},
 }
 
 func anyHold(*hold) bool      { return true }
-func hasMutex(h *hold) bool   { return h.mutex != nil }
 func hasRWMutex(h *hold) bool { return h.rw != nil }
 func hasPermits(h *hold) bool { return h.Permits > 0 }
 func isMulti(h *hold) bool    { return h.multi != nil }
@@ -60,12 +56,6 @@ func onHold(matches func(*hold) bool, do func(context.Context, *hold) error) fun
 	})
 }
 
-// unlockMutex may end another hold of the same Mutex.
-func unlockMutex(s *sequence, h *hold) {
-	s.free(h.Name, 0)
-	s.call(h.String(), nil, h.mutex.Unlock)
-}
-
 // atOnce runs a call that does not block. The next step follows without a pause.
 func (s *sequence) atOnce(h *hold, do func() error) {
 	s.record(h.String())
@@ -81,15 +71,13 @@ func cancelCall(s *sequence) {
 	}
 }
 
-func orphan(method func(*sdk.Hold)) func(*sequence, *hold) {
-	return func(s *sequence, h *hold) {
-		s.record(h.String())
-		s.free(h.Name, h.Token) // the client no longer protects it
-		if h.err() == nil {     // it is now the program's task to release it
-			s.unwatched = append(s.unwatched, entry{Name: h.Name, Session: h.Session, Token: h.Token, Permits: h.Permits})
-		}
-		method(h.hold)
+func orphan(s *sequence, h *hold) {
+	s.record(h.String())
+	s.free(h.Name, h.Token) // the client no longer protects it
+	if h.err() == nil {     // it is now the program's task to release it
+		s.unwatched = append(s.unwatched, entry{Name: h.Name, Session: h.Session, Token: h.Token, Permits: h.Permits})
 	}
+	h.hold.Orphan()
 }
 
 func unlockLocker(s *sequence) {
@@ -155,14 +143,12 @@ func forceRelease(s *sequence, e entry) {
 	})
 }
 
-func forcePermits(force func(*sdk.Semaphore, context.Context, sdk.Token, string) error) func(*sequence, entry) {
-	return func(s *sequence, e entry) {
-		semaphore, reason := s.client.Semaphore(e.Name), s.text()
-		s.disturbed[e.Name] = true
-		s.call(fmt.Sprintf("%s reason=%#q", e, reason), nil, func(ctx context.Context) error {
-			return force(semaphore, ctx, sdk.Token(e.Token), reason)
-		})
-	}
+func forcePermits(s *sequence, e entry) {
+	semaphore, reason := s.client.Semaphore(e.Name), s.text()
+	s.disturbed[e.Name] = true
+	s.call(fmt.Sprintf("%s reason=%#q", e, reason), nil, func(ctx context.Context) error {
+		return semaphore.ForceRelease(ctx, sdk.Token(e.Token), reason)
+	})
 }
 
 func closeSession(s *sequence) {

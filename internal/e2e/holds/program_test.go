@@ -46,7 +46,6 @@ type hold struct {
 	entry
 	err   func() error
 	hold  *sdk.Hold
-	mutex *sdk.Mutex
 	rw    *sdk.RWMutex
 	multi *sdk.MultiHold
 	term  *sdk.Term
@@ -58,7 +57,6 @@ type hold struct {
 type ticket struct {
 	entry
 	ticket  *sdk.Ticket
-	mutex   *sdk.Mutex // nil for permits
 	session *sdk.Session
 	over    bool // Wait has returned its hold, or Leave was called
 }

@@ -44,12 +44,6 @@ var missingRules = []struct{ rule, file, old, new, failure string }{
 		failure: "but the cluster has no such entry",
 	},
 	{
-		rule: "an unknown caller of Mutex.Unlock ends the oldest hold",
-		file: "sdk/turns.go",
-		old:  "return l.turns[0].hold,", new: "return l.turns[len(l.turns)-1].hold,",
-		failure: "another goroutine's Unlock has released",
-	},
-	{
 		rule: "a failed call cleans up",
 		file: "sdk/cleanup.go",
 		old:  "case k.acquires() && (", new: "case false && (",
