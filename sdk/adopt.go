@@ -81,7 +81,7 @@ func (c *Client) handleAdoptionLocked(k *call, answer *wire.Frame) {
 	switch h := k.adopts; {
 	case k.abandoned:
 		c.finishLocked(k, ErrCancelled)
-	case !h.mayBeIn(answer):
+	case !h.isIn(answer):
 		c.finishLocked(k, h.missingError())
 	case k.session.withdrawals[h.name] > 0: // one of them may release this hold
 		c.retryLaterLocked(k, minRetryDelay)

@@ -134,7 +134,7 @@ func (c *Client) Endpoint() string {
 }
 
 // ClusterID returns the id of the cluster that the client belongs to, as 'lockkeeper status' shows it. It is empty
-// until a member reports the id. Members of older versions never do.
+// until a member reports the id.
 func (c *Client) ClusterID() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 
 // A member reports each loss, but a report can go missing. So the client also asks whether its holds have ended: with
 // its keepalives, and after it has attached a session to a new stream. Only an answer that proves the end of a hold
-// ends it here. An error, a cut list or the silence of an earlier version proves nothing.
+// ends it here. An error or a cut list proves nothing.
 
 const (
 	maxHoldBytes = 256 << 10 // of the holds in one keepalive
@@ -94,15 +94,14 @@ func (c *Client) verifyHoldsLocked(s *Session, answer *wire.Frame) {
 func (c *Client) verifyHoldLocked(h *Hold) {
 	k := newHoldersCall(h)
 	k.onFinish = func(answer *wire.Frame, err error) {
-		if err == nil && h.endCause() == nil && !h.mayBeIn(answer) {
+		if err == nil && h.endCause() == nil && !h.isIn(answer) {
 			c.endHoldLocked(h, h.missingError())
 		}
 	}
 	c.startLocked(k)
 }
 
-// newHoldersCall returns a call that asks for the contender with the token of h. A member of an earlier version lists
-// the whole queue of a lock instead.
+// newHoldersCall returns a call that asks for the contender with the token of h.
 func newHoldersCall(h *Hold) *call {
 	f := wire.Frame{Kind: wire.Queue, Name: h.name, Token: int64(h.token), Limit: QueueLimit}
 	if h.permits > 0 {
@@ -111,14 +110,9 @@ func newHoldersCall(h *Hold) *call {
 	return newCall(h.session, f)
 }
 
-// mayBeIn reports whether the hold is in the answer to a newHoldersCall, or may be among the holders that the answer
-// leaves out. Holders come before waiters.
-func (h *Hold) mayBeIn(answer *wire.Frame) bool {
-	list := answer.Contenders
-	isHold := func(x wire.Contender) bool {
+// isIn reports whether the answer to a newHoldersCall shows the hold.
+func (h *Hold) isIn(answer *wire.Frame) bool {
+	return slices.ContainsFunc(answer.Contenders, func(x wire.Contender) bool {
 		return Token(x.Token) == h.token && SessionID(x.Session) == h.session.ID() && x.State == wire.Held
-	}
-	waits := func(x wire.Contender) bool { return x.State == wire.Waits }
-	isCut := h.permits == 0 && int64(len(list)) < answer.Total && !slices.ContainsFunc(list, waits)
-	return isCut || slices.ContainsFunc(list, isHold)
+	})
 }

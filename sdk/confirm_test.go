@@ -85,22 +85,11 @@ func TestKeepAlivesConfirmManyHoldsInTurn(t *testing.T) {
 	})
 }
 
-func TestCutQueueProvesALossOnlyIfItReachesAWaiter(t *testing.T) {
-	h := &Hold{session: &Session{}, token: 7}
-	reader, waiter := wire.Contender{Token: 1, State: wire.Held}, wire.Contender{Token: 2, State: wire.Waits}
-	if !h.mayBeIn(&wire.Frame{Total: 5000, Contenders: []wire.Contender{reader}}) {
-		t.Error("a list that ends among the readers counts as a loss")
-	}
-	if h.mayBeIn(&wire.Frame{Total: 5000, Contenders: []wire.Contender{reader, waiter}}) {
-		t.Error("a list with all holders does not count as a loss")
-	}
-}
-
 func TestOnlyAProvenLossEndsAHoldAtOnceAfterAnAttach(t *testing.T) {
 	for _, proven := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFakeCluster(fakeTTL)
-			f.omitNames = !proven // the client then asks for each lock
+			f.cutsHolds = !proven // the client then asks for each lock
 			f.reject = func(r *wire.Frame) *wire.Frame {
 				if r.Kind == wire.Queue {
 					return &wire.Frame{Code: wire.CodeNotPermitted}

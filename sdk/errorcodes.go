@@ -84,7 +84,7 @@ func (e *RemoteError) Unwrap() error { return e.err }
 func errorFromFrame(f *wire.Frame) error {
 	switch f.Code {
 	case wire.CodeBadRequest:
-		return &InputError{Field: f.Field, Problem: strings.TrimPrefix(f.Message, f.Field+" "), Fix: safeFix(f)}
+		return &InputError{Field: f.Field, Problem: strings.TrimPrefix(f.Message, f.Field+" "), Fix: f.Fix}
 	case wire.CodeLockHeld:
 		return &HeldError{Name: f.Name, Holder: firstContender(f), Position: int(f.Position), ExpectedWait: time.Duration(f.ExpectedMS) * time.Millisecond}
 	case wire.CodeDeadlock:
@@ -132,13 +132,4 @@ func isTemporary(err error) bool {
 
 func matchesAny(err error, sentinels ...error) bool {
 	return slices.ContainsFunc(sentinels, func(e error) bool { return errors.Is(err, e) })
-}
-
-// safeFix returns the advice of a bad_request. Members up to 0.6.0 advise to leave out an election's lock-delay, which would
-// let two leaders work at once.
-func safeFix(f *wire.Frame) string {
-	if f.Field == "lock_delay" && strings.HasPrefix(f.Fix, "leave it out") {
-		return "upgrade the members to version 0.7.0 or later"
-	}
-	return f.Fix
 }

@@ -36,7 +36,7 @@ type fakeCluster struct {
 	maxInFlight, maxFrame int64         // limits in the answer to HELLO; 0: none
 	writeTime             time.Duration // that each KiB of a message takes to arrive
 
-	omitNames bool // answers to an attach contain no lock names, as from a member of an older version
+	cutsHolds bool // answers to an attach count the session's holds, but have no room to list them
 
 	down         map[string]bool                         // endpoints that reject connections
 	silent       map[string]bool                         // endpoints that accept connections but do not answer
@@ -321,24 +321,28 @@ func (s *fakeStream) executeLocked(f *wire.Frame) *wire.Frame {
 		for name, q := range c.queues {
 			for _, p := range q {
 				if p.session == f.Session {
-					if !c.omitNames {
-						answer.Names = append(answer.Names, name)
-					}
+					answer.Names = append(answer.Names, name)
 					answer.Contenders = append(answer.Contenders, wire.Contender{Token: p.token, Session: p.session, Znode: "/" + name + "/place"})
 				}
 			}
 		}
 		answer.Total = int64(len(answer.Contenders))
+		if c.cutsHolds {
+			answer.Names, answer.Contenders = nil, nil
+		}
 		return answer
 	case wire.Queue:
-		answer := &wire.Frame{Total: int64(len(c.queues[f.Name]))}
+		answer := &wire.Frame{}
 		for i, p := range c.queues[f.Name] {
 			state := wire.Held
 			if i > 0 {
 				state = wire.Waits
 			}
-			answer.Contenders = append(answer.Contenders, wire.Contender{Token: p.token, Session: p.session, State: state})
+			if f.Token == 0 || f.Token == p.token {
+				answer.Contenders = append(answer.Contenders, wire.Contender{Token: p.token, Session: p.session, State: state})
+			}
 		}
+		answer.Total = int64(len(answer.Contenders))
 		return answer
 	case wire.Close:
 		if f.Attachment != "" && f.Attachment != strconv.Itoa(c.attaches[f.Session]) {

@@ -90,9 +90,9 @@ func WithMetadata(metadata map[string]string) LockOption {
 	return func(c *lockConfig) { c.metadata = metadata }
 }
 
-// WithCompatAll makes clients of kazoo, ZooKeeper's Python library, wait for the lock even while a member of version
-// 0.3.0 or earlier leads. Later versions do not need it. All Lockkeeper clients of the lock must use the option. It costs
-// a second znode for each holder and waiter, in an [RWMutex] also a third.
+// WithCompatAll shows the holder or waiter in contenders() of kazoo, ZooKeeper's Python library, as soon as it joins the
+// queue. kazoo's locks wait for it without this option. It costs a second znode for each holder and waiter, in an [RWMutex]
+// also a third.
 func WithCompatAll() LockOption {
 	return func(c *lockConfig) { c.compat, c.restricted = compatAll, c.restricted|compatAllOption }
 }
@@ -119,8 +119,7 @@ func WithReentrant() LockOption {
 //
 // The delay adds to the time of [WithGrace], but only after an expiry. Most programs need only the grace.
 //
-// A campaign with a delay fails with an [*InputError] if it has [WithCompatLatch], or if the member has version 0.6.0 or
-// earlier.
+// A campaign with a delay fails with an [*InputError] if it has [WithCompatLatch].
 func WithLockDelay(d time.Duration) LockOption {
 	return func(c *lockConfig) {
 		if d != 0 { // every recipe accepts the default
@@ -144,7 +143,7 @@ func WithMaxQueue(n int) LockOption {
 
 // WithLastToken makes a request fail with an [*InputError] unless the cluster's new tokens are above token. Pass the
 // highest token that the protected resource has seen. The program then takes no lock from a cluster whose tokens are lower,
-// such as one that has lost its data. Members of earlier versions ignore the option.
+// such as one that has lost its data.
 func WithLastToken(token Token) LockOption { return func(c *lockConfig) { c.lastToken = token } }
 
 // WithMaxHold limits how long the lock may be held. After d the hold's context ends with [ErrMaxHold], and

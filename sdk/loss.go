@@ -26,7 +26,7 @@ func (c *Client) handleWithdrawnLocked(s *Session, answer *wire.Frame) {
 	}
 }
 
-// listedHolds returns the holds that an answer lists with their names. Members of older versions send no names.
+// listedHolds returns the holds that an answer lists with their names.
 func listedHolds(answer *wire.Frame) []holdKey {
 	keys := make([]holdKey, min(len(answer.Names), len(answer.Contenders)))
 	for i := range keys {

@@ -35,12 +35,10 @@ func TestHolderLearnsOfAForcedRelease(t *testing.T) {
 	}
 }
 
-// If a member runs an older version, its answer to an attach does not name the session's locks. The client
-// then asks for each lock.
-func TestHoldsAreCheckedOneByOneAtAnOlderMember(t *testing.T) {
+func TestHoldsAreCheckedOneByOneIfAnAttachHasNoRoomForThem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeCluster(fakeTTL)
-		f.omitNames = true
+		f.cutsHolds = true
 		c := f.client(t)
 		x, y := lock(t, c.Mutex("x")), lock(t, c.Mutex("y"))
 		f.forceRelease("x", false)

@@ -87,10 +87,10 @@ func TestTTLGrowsWithThePauses(t *testing.T) {
 	})
 }
 
-// A member of an earlier version ignores the TTL in a keepalive. One with an earlier leader answers with the old TTL.
+// A member answers with the same TTL if the leader has rejected the longer one, or has not answered.
 // An answer that lists a lost session has renewed nothing.
 func TestSessionKeepsItsTTLIfTheServiceCannotRaiseIt(t *testing.T) {
-	for _, answer := range []wire.Frame{{}, {TTLMS: fakeTTL.Milliseconds()}, {TTLMS: 2 * fakeTTL.Milliseconds(), Lost: []wire.Lost{{}}}} {
+	for _, answer := range []wire.Frame{{TTLMS: fakeTTL.Milliseconds()}, {TTLMS: 2 * fakeTTL.Milliseconds(), Lost: []wire.Lost{{}}}} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFakeCluster(fakeTTL)
 			asked := 0

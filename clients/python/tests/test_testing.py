@@ -125,7 +125,6 @@ def test_reading_the_log_does_not_damage_it():
     ("script", "flags", "message"),
     [
         (None, [], "cannot run .*No such file.*set LOCKKEEPER_BINARY"),
-        ("echo 'lockkeeper: unknown flag: --temporary' >&2", [], "too old.*set LOCKKEEPER_BINARY"),
         ('exec {} "$@"', ["--max-tll", "1m"], "unknown flag: --max-tll"),
         ('exec {} "$@"', ["--http-listen", "off"], "has not reported an HTTP address"),
     ],

@@ -73,12 +73,9 @@ export function closedError(): LockkeeperError {
 /** @internal Returns the error for a member's answer. subject says what has failed. */
 export function memberError(
   subject: string,
-  answer: { code?: string; message?: string; field?: string; fix?: string; contenders?: { owner?: string }[] },
+  answer: { code?: string; message?: string; fix?: string; contenders?: { owner?: string }[] },
 ): LockkeeperError {
-  const { code = "internal", message = code } = answer;
-  // Without its lock-delay, an election could have two leaders that work at once.
-  const isUnsafe = answer.field === "lock_delay" && answer.fix?.startsWith("leave it out");
-  const fix = isUnsafe ? "upgrade the members to version 0.7.0 or later" : answer.fix;
+  const { code = "internal", message = code, fix } = answer;
   const text = `${subject}: ${message}${fix && !message.includes(fix) ? `; ${fix}` : ""}`;
   if (code === "lock_held" || code === "no_permits") return new HeldError(code, text, answer.contenders?.[0]?.owner);
   return code === "unauthenticated" ? new UnauthenticatedError(text) : new LockkeeperError(code, text);

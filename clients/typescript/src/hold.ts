@@ -5,7 +5,7 @@ import { type Entry, type HeldLock, listedLocks, type Loss } from "./holds.js";
 import { isNotHeld, nameOf, sendRelease } from "./request.js";
 import type { End, Participant, Session } from "./session.js";
 import type { Hold } from "./types.js";
-import { type Frame, Kind, type Request, State } from "./wire.js";
+import { type Frame, Kind, type Request } from "./wire.js";
 
 /** A Holder follows a hold from its grant until it is released or lost. Programs get only a handle of it. */
 export class Holder implements Entry, Participant {
@@ -276,9 +276,7 @@ function modeOf({ mode, permits }: Request): Hold["mode"] {
   return mode === "write" ? "write" : "exclusive";
 }
 
-// provesLoss reads the answer to a QUEUE or SEMAPHORE with a token. An error proves nothing, and neither does a cut list.
-function provesLoss({ kind, contenders = [], total = 0 }: Frame, token: number): boolean {
-  if (kind === Kind.ERROR || contenders.some((contender) => contender.token === token)) return false;
-  // An old member ignores the token, and lists the queue from its start: the holders, then the waiters.
-  return contenders.length === 0 || total <= contenders.length || contenders.at(-1)?.state === State.WAITS;
+// provesLoss reads the answer to a QUEUE or SEMAPHORE with a token. An error proves nothing.
+function provesLoss({ kind, contenders = [] }: Frame, token: number): boolean {
+  return kind !== Kind.ERROR && !contenders.some((contender) => contender.token === token);
 }

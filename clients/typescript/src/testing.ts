@@ -75,7 +75,6 @@ export async function startMember(options: MemberOptions = {}): Promise<Member> 
 }
 
 function explain(binary: string, log: string): string {
-  if (log.includes("unknown flag: --temporary")) return `${binary} is too old for serve --temporary; ${CHOOSE_BINARY}`;
   return `${binary} serve --temporary has not reported an HTTP address; check the binary and the flags\n${log}`.trim();
 }
 

@@ -50,10 +50,8 @@ test("the clients of a member have no grace, unless a test sets one", async (t) 
 });
 
 test("a member that cannot start is an error with the fix", async () => {
-  const old = script("old", "echo 'lockkeeper: unknown flag: --temporary' >&2; exit 2");
   for (const [options, message] of [
     [{ binary: join(scripts, "missing") }, /cannot run .*ENOENT.*set LOCKKEEPER_BINARY/],
-    [{ binary: old }, /too old.*set LOCKKEEPER_BINARY/],
     [{ flags: ["--max-tll", "1m"] }, /unknown flag: --max-tll/],
     [{ flags: ["--http-listen", "off"] }, /has not reported an HTTP address/],
     [["--max-ttl", "1m"], /\{ flags: \[/],

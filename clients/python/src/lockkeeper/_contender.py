@@ -13,7 +13,7 @@ from ._latch import Latch
 from ._origin import Origin
 from ._overflow import Place
 from ._session import RETRY_PAUSE, Session
-from ._wire import HELD, RESTS, WAITS, Frame, Kind
+from ._wire import HELD, RESTS, Frame, Kind
 
 _SEMAPHORE = (Kind.ACQUIRE_PERMITS, Kind.ENQUEUE_PERMITS)
 _WITHOUT_TICKET = (Kind.CAMPAIGN, Kind.ACQUIRE_ALL)  # the request itself waits
@@ -309,14 +309,10 @@ class Contender:
         self.decided.set()
 
     def _on_holders(self, name: str, answer: Frame) -> None:
-        """Handle the answer to `not_listed`. An error proves nothing, and neither does a cut list."""
+        """Handle the answer to `not_listed`. An error proves nothing."""
         self._verifying = tuple(each for each in self._verifying if each != name)
-        listed = answer.contenders
-        found = any(each.token == self.tokens[name] for each in listed)
-        if found or answer.kind == Kind.ERROR or not self.is_active:
-            return
-        # An old member ignores the token, and lists the queue from its start: the holders, then the waiters.
-        if not listed or answer.total <= len(listed) or listed[-1].state == WAITS:
+        found = any(each.token == self.tokens[name] for each in answer.contenders)
+        if not found and answer.kind != Kind.ERROR and self.is_active:
             self.lose("unknown")
 
     def _held(self, code: str, details: str) -> Held:

@@ -346,7 +346,7 @@ class Engine:
                 self._patience.answered(_clock.now() - self._renewal_sent)
             elif request.kind == Kind.ATTACH:
                 tokens = (contender.token for contender in answer.contenders)
-                listed = set(zip(answer.names, tokens, strict=False))  # old members send no names
+                listed = set(zip(answer.names, tokens, strict=False))
                 for key, hold in list(session.holds.items()):
                     if key not in listed:
                         hold.not_listed(key[0], list_is_complete=answer.total <= len(listed))

@@ -60,7 +60,4 @@ def member_error(code: str, message: str, fix: str = "") -> Error:
 
 def frame_error(subject: str, answer: Frame) -> Error:
     """Return the exception for an ERROR frame about a subject, such as 'lock "a"'."""
-    fix = answer.fix
-    if answer.field == "lock_delay" and fix.startswith("leave it out"):  # two leaders could then work at once
-        fix = "upgrade the members to version 0.7.0 or later"
-    return member_error(answer.code, f"{subject}: {answer.message}", fix)
+    return member_error(answer.code, f"{subject}: {answer.message}", answer.fix)

@@ -121,8 +121,5 @@ class Member:
             timer.join()
 
     def _explain(self) -> str:
-        log = self.log()
-        if "unknown flag: --temporary" in log:
-            return f"{self._binary} is too old for serve --temporary; {_CHOOSE_BINARY}"
         problem = f"{self._binary} serve --temporary has not reported an HTTP address"
-        return f"{problem}; check the binary and the flags\n{log}".strip()
+        return f"{problem}; check the binary and the flags\n{self.log()}".strip()
