@@ -85,7 +85,7 @@ export function ForceRelease({ kind, name, client, next, reload, close }) {
   const holds = seen.state !== 'waiting'
   const who = nameOf(seen)
   const isShared = kind === 'semaphores' || seen.mode === 'read' // other holders may still block the first waiter
-  const unaware = holds && seen.door === 'zookeeper' // ZooKeeper's recipes do not watch their own znode
+  const unaware = holds && seen.protocol === 'zookeeper' // ZooKeeper's recipes do not watch their own znode
   const submit = async ({ reason, closeSession }) => {
     const final = detail => {
       reload()

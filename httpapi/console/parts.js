@@ -74,7 +74,7 @@ export function Details({ client, session, liveness, brief }) {
     ['reason', client.reason && html`<bdi>${client.reason}</bdi>`],
     ['since', html`<${Clock} time=${client.since || client.enqueued} />, for <${Age} since=${client.since || client.enqueued} />`],
     ...liveness,
-    ['protocol', !session?.protocol && client.door && protocol(client.door)],
+    ['protocol', !session?.protocol && client.protocol && protocol(client.protocol)],
     ['value', client.value && html`<bdi>${client.value}</bdi>`],
     ['priority', client.priority],
     ['permits', client.permits],

@@ -5,7 +5,6 @@ package consoletest
 import (
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -136,19 +135,4 @@ func TestAccountSeesItsOwnJobsAndShare(t *testing.T) {
 	p.goTo("#/")
 	p.click("accounts")
 	p.waitMatch("tbody", `^billing\s+near its share\s`)
-}
-
-// TestViewsWorkWithoutTheListOfJobs covers a load balancer that sends requests to a member of an earlier version.
-func TestViewsWorkWithoutTheListOfJobs(t *testing.T) {
-	t.Parallel()
-	c := clustertest.Start(t, 1, clustertest.Options{})
-	if err := storeRun(t, dial(t, c, "cron@a1"), "backup", "web-1", job.Failed); err != nil {
-		t.Fatal(err)
-	}
-	console := withAnswer(t, c.Members[0], "/v1/jobs", http.StatusNotFound, map[string]any{"code": "unknown_route"})
-	p := open(t, startBrowser(t), console+"#/jobs", "status of 404")
-	p.wait("This member has an earlier version")
-	p.goTo("#/find/backup")
-	p.click("Show the last events")
-	p.waitMatch("main section", `result\s+failed`)
 }

@@ -26,8 +26,7 @@ func TestLongestWaitsHaveLocksAndSemaphores(t *testing.T) {
 		}
 		clustertest.Sleep(t, 2*time.Millisecond) // waits are compared in milliseconds
 	}
-	old := withAnswer(t, c.Members[0], "/v1/semaphores", http.StatusBadRequest, map[string]any{"code": "bad_request"})
-	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/"), "status of 400")
+	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/"))
 	p.waitMatch("tbody", `(?s)^z\s.*holder0\s+waiter0\s+1\s+z\s.*1 client \(2 of 2 permits\)\s+waiter1\s+1\s+a\s.*holder2\s+waiter2\s+1\s*$`)
 	// Not with the mouse: the facts and charts above the table load by themselves, and move it.
 	p.run(chromedp.Evaluate(`document.querySelector("tbody tr:nth-child(2) th a").click()`, nil))
@@ -35,9 +34,6 @@ func TestLongestWaitsHaveLocksAndSemaphores(t *testing.T) {
 	p.goTo("#/semaphores")
 	p.click("Longest waits")
 	p.waitMatch("thead", `Longest wait\s*$`)
-
-	p.run(chromedp.Navigate(old))
-	p.waitMatch("tbody", `(?s)^z\s.*waiter0\s+1\s+a\s.*waiter2\s+1\s*$`)
 }
 
 // TestNoticeHasOnlyTheDurationOfItsText shows a hold that began long before a member noticed it.

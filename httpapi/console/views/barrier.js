@@ -46,5 +46,5 @@ function Participants({ double: { state, total, count: needed, participants } })
       <strong>${count(total, 'participant')}</strong> ${total === 1 ? 'is' : 'are'} inside.${state !== 'open' && needed > 0 && ` It opens when ${number(needed)} have entered.`}</p>
     <${Table} total=${total} noun="participant" items=${participants} keyOf=${p => p.id}
       head=${[['Participant'], ['Inside for', 'time'], ['Protocol', 'word wide']]}
-      row=${p => [html`<${Who} client=${{ ...p, owner: p.owner || p.id }} />`, html`<${Age} since=${p.since} />`, protocol(p.door)]} />`
+      row=${p => [html`<${Who} client=${{ ...p, owner: p.owner || p.id }} />`, html`<${Age} since=${p.since} />`, protocol(p.protocol)]} />`
 }

@@ -7,11 +7,8 @@ import { Filter, limitedNote } from './lists.js'
 
 const pageSize = 100
 
-/** Returns a page of jobs. A member of an earlier version has no such list: the page is then empty, and has unsupported. */
-export const loadJobs = parameters => get(`jobs?${new URLSearchParams(Object.entries(parameters).filter(([, v]) => v))}`).catch(error => {
-  if (error.code !== 'unknown_route') throw error
-  return { jobs: [], total: 0, troubled: 0, unsupported: true }
-})
+/** Returns a page of jobs. */
+export const loadJobs = parameters => get(`jobs?${new URLSearchParams(Object.entries(parameters).filter(([, v]) => v))}`)
 
 const results = { lost: 'lost its lock', died: 'died or was cut off', not_started: 'could not start' }
 const levels = { succeeded: 'ok', running: '', unknown: '', not_started: 'warn' }
@@ -75,17 +72,16 @@ export function Jobs({ name: prefix, query }) {
   const { after = '', contains = '', owner = '' } = query
   // Only the lock of a job causes events, and a job becomes overdue without any.
   const loaded = useLoad(() => loadJobs({ prefix, contains, owner, after, limit: pageSize }), [], () => false, 5000)
-  const { jobs, total, troubled, next, unsupported } = loaded.data || {}
+  const { jobs, total, troubled, next } = loaded.data || {}
   const here = changes => link('jobs', prefix, { contains, owner, ...changes })
   const part = next ? `; the first ${number(jobs?.length)} on this page` : ''
   const caption = () => after ? `${count(jobs?.length, 'job')} on this page`
     : `${count(total, 'job')}, ${troubled ? number(troubled) : 'none'} troubled${part}`
   return html`
     <${Heading} title=${prefix || 'Jobs'}>Jobs${prefix && html` <bdi class="name">${prefix}</bdi>…`}<//>
-    ${!unsupported && html`<${Filter} view="jobs" prefix=${prefix} contains=${contains} owner=${owner} ownerField=${['Host', 'web-1']} />`}
+    <${Filter} view="jobs" prefix=${prefix} contains=${contains} owner=${owner} ownerField=${['Host', 'web-1']} />
     <${Loading} ...${loaded} />
-    ${unsupported && html`<p>This member has an earlier version, which cannot list jobs. The page of a job's lock shows its last run.</p>`}
-    ${loaded.data && !unsupported && html`
+    ${loaded.data && html`
       <${JobTable} jobs=${jobs} caption=${caption()}
         empty=${after ? 'This page is empty.' : prefix || contains || owner ? 'No job matches.' : html`There is no job. A job appears with its first run, for example by <code>lockkeeper once</code>.`} />
       <p class="buttons pages">
@@ -103,7 +99,7 @@ export function JobCount() {
     : html` <a href=${link('jobs')}>${count(total, 'job')}</a>, none troubled.`
 }
 
-/** The last run of a job. After a reset, a client of 0.3.0 may have run it since. */
+/** The last run of a job. After a reset, a client that writes no record may have run it since. */
 export const LastRun = ({ job }) => html`<section><h2>Last ${!job.not_before && 'recorded '}run</h2><${Rows} rows=${[
   ['result', html`<${Result} job=${job} />`],
   ['host', job.host && html`<bdi>${job.host}</bdi>`],

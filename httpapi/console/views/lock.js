@@ -104,7 +104,7 @@ export function Chain({ blockers }) {
 /** The readers of a lock, or the holders of permits. */
 export const Holders = ({ total, list, release, permits }) => html`<${Table} total=${total} noun="holder" items=${list} keyOf=${c => c.token} empty="All permits are free."
   head=${[['Holder'], ['Held for', 'time'], ...permits ? [['Permits', 'time']] : [], ['Protocol', 'word wide'], ['']]}
-  row=${c => [html`<${Listed} client=${c} />`, html`<${Age} since=${c.since} />`, ...permits ? [c.permits || 1] : [], protocol(c.door),
+  row=${c => [html`<${Listed} client=${c} />`, html`<${Age} since=${c.since} />`, ...permits ? [c.permits || 1] : [], protocol(c.protocol),
     html`<${Action} label=${`Release the ${permits ? 'permits' : 'hold'} of ${nameOf(c)}`} onClick=${() => release(c)}>Release…<//>`]} />`
 
 /** The clients that wait, in order. */
@@ -115,7 +115,7 @@ export function Queue({ total, list, limit, setLimit, release, permits }) {
   return html`<h2>Queue</h2>
     <${Table} total=${total} noun="waiting client" items=${list} keyOf=${c => c.token} head=${head} empty="Nobody waits."
       row=${c => [html`<span class="queued"><span class="position">${c.position}</span> <span><${Listed} client=${c} />${c.mode === 'read' && ' (read)'}</span></span>`, html`<${Age} since=${c.enqueued} />`,
-        permits ? c.permits || 1 : expected(c), protocol(c.door),
+        permits ? c.permits || 1 : expected(c), protocol(c.protocol),
         html`<${Action} label=${`Remove ${nameOf(c)} from the queue`} onClick=${() => release(c)}>Remove…<//>`]} />
     ${list.length < total && html`<p>${more ? html`<button type="button" onClick=${() => setLimit(limit === firstRows ? 250 : mostRows)}>Show more</button>` : 'The API lists no more.'}</p>`}`
 }

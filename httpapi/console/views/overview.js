@@ -1,5 +1,5 @@
 // The first view: does the service cause a problem, which locks need attention, and who holds them?
-import { get, optional } from '../api.js'
+import { get } from '../api.js'
 import { count, link, number } from '../format.js'
 import { useLoad } from '../live.js'
 import { Age, Heading, html, Loading, LockLink, Table, useAnnounced } from '../parts.js'
@@ -17,13 +17,13 @@ const holder = lock => html`<${Listed} client=${lock.holder} holds=${lock.name} 
 async function load() {
   const [locks, semaphores, held, deadlocks] = await Promise.all([
     get(`locks?order=waiting&limit=${rows}`),
-    optional(get(`semaphores?order=waiting&limit=${rows}`)), // behind a load balancer, a member of an earlier version may answer
+    get(`semaphores?order=waiting&limit=${rows}`),
     get(`locks?order=held&limit=${rows}`),
     readsAllNames() ? get('deadlocks?limit=5') : undefined,
   ])
-  const waiting = [...locks.locks.map(l => ({ ...l, kind: 'lock' })), ...(semaphores?.semaphores || []).map(s => ({ ...s, kind: 'semaphore' }))]
+  const waiting = [...locks.locks.map(l => ({ ...l, kind: 'lock' })), ...semaphores.semaphores.map(s => ({ ...s, kind: 'semaphore' }))]
     .sort((a, b) => Date.parse(a.first_waiter?.enqueued) - Date.parse(b.first_waiter?.enqueued))
-  const cut = ['lock', 'semaphore'].filter((kind, i) => [locks, semaphores][i]?.more || waiting.slice(rows).some(w => w.kind === kind))
+  const cut = ['lock', 'semaphore'].filter((kind, i) => [locks, semaphores][i].more || waiting.slice(rows).some(w => w.kind === kind))
   return { waiting: waiting.slice(0, rows), cut, held: held.locks, deadlocks }
 }
 
