@@ -196,25 +196,7 @@ tests:
               summary: "a is 6k revisions behind its log and not ready. Check its CPU, memory and disk."
               runbook: docs/runbook.md#lockkeepertreelags
               manual: lockkeeper manual runbook#lockkeepertreelags
-  # No member counts the sessions with ephemeral znodes yet.
-  - interval: 1m
-    input_series:
-      - series: 'lockkeeper_lease_expired_total{job="lockkeeper",instance="a"}'
-        values: '0+120x60'
-    alert_rule_test:
-      - eval_time: 3m
-        alertname: LockkeeperSessionsExpire
-      - eval_time: 30m
-        alertname: LockkeeperSessionsExpire
-        exp_alerts:
-          - exp_labels:
-              job: lockkeeper
-              severity: warning
-            exp_annotations:
-              summary: "2 sessions expire per second, and their locks are lost. Check whether one program or all clients are affected."
-              runbook: docs/runbook.md#lockkeepersessionsexpire
-              manual: lockkeeper manual runbook#lockkeepersessionsexpire
-  # During an upgrade, one member does.
+  # Only the sessions with ephemeral znodes count.
   - interval: 1m
     input_series:
       - series: 'lockkeeper_lease_expired_total{job="lockkeeper",instance="a"}'

@@ -93,9 +93,9 @@ groups:
           summary: "{{ $labels.instance }} is {{ $value | humanize }} revisions behind its log and not ready. Check its CPU, memory and disk."
           runbook: docs/runbook.md#lockkeepertreelags
           manual: lockkeeper manual runbook#lockkeepertreelags
-      # Each member counts the whole cluster's sessions. The second counter applies only while no member has the first, as up to 0.8.0.
+      # Each member counts the whole cluster's sessions.
       - alert: LockkeeperSessionsExpire
-        expr: (max by (job) (rate(lockkeeper_lease_expired_with_ephemerals_total{job="lockkeeper"}[10m])) or max by (job) (rate(lockkeeper_lease_expired_total{job="lockkeeper"}[10m]))) > 1
+        expr: max by (job) (rate(lockkeeper_lease_expired_with_ephemerals_total{job="lockkeeper"}[10m])) > 1
         for: 10m
         labels:
           severity: warning
