@@ -124,10 +124,9 @@ func (s *Sessions) move(ctx context.Context, id ID, owner znode.Owner, ttl time.
 // RaiseTTL asks the leader to raise a session's TTL to ttl, within the limits of [Config]. It never shortens a TTL,
 // and does not change the TTL of a ZooKeeper client, because that client has negotiated it with its member.
 //
-// The session keeps its TTL if the leader rejects the request or does not answer. A leader that runs an earlier
-// version of Lockkeeper always rejects the request. So the only error is that of [Sessions.AllowedTTL]. Call
-// KeepAlive or KeepAliveAll afterwards: they report whether the session has ended or moved. The new TTL counts from
-// the moment at which that keepalive is sent.
+// The session keeps its TTL if the leader rejects the request or does not answer. So the only error is that of
+// [Sessions.AllowedTTL]. Call KeepAlive or KeepAliveAll afterwards: they report whether the session has ended or moved. The
+// new TTL counts from the moment at which that keepalive is sent.
 func (s *Sessions) RaiseTTL(ctx context.Context, a Attachment, ttl time.Duration) error {
 	ttl, err := s.AllowedTTL(ttl)
 	if err != nil {
