@@ -152,10 +152,8 @@ func (c *call) removeAccount() error {
 	if err := c.api.cfg.AccountManager.Remove(ctx, c.param); err != nil {
 		return err
 	}
-	o := c.beginObject()
-	o.str("account", c.param)
-	o.str("state", "removed")
-	return c.ok(c.api.cfg.Revision())
+	revision := c.api.cfg.Revision()
+	return c.sendJSON(stateBody{Account: c.param, State: "removed", Revision: revision}, revision)
 }
 
 // defaultGrace is how long the earlier secrets of an account stay valid after a new one was made.

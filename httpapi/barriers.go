@@ -5,16 +5,23 @@ import (
 	"net/http"
 
 	"github.com/lockkeeper/lockkeeper/barrier"
+	"github.com/lockkeeper/lockkeeper/lock"
 )
 
+type barrierFields struct {
+	Name  string `json:"name"`
+	State string `json:"state"`
+	Owner string `json:"owner,omitempty"`
+	Since string `json:"since,omitempty"`
+}
+
 func (c *call) sendBarrier(s barrier.State) error {
-	o := c.beginObject()
-	o.str("name", s.Name)
-	o.str("state", barrierState(!s.Closed))
-	o.optStr("owner", s.Owner)
-	o.optTime("since", s.Since)
-	o.optFlag("repeated", s.Repeated)
-	return c.ok(s.Revision)
+	fields := barrierFields{Name: s.Name, State: barrierState(!s.Closed), Owner: s.Owner, Since: timeText(s.Since)}
+	return c.sendJSON(struct {
+		barrierFields
+		Repeated bool  `json:"repeated,omitempty"`
+		Revision int64 `json:"revision"`
+	}{fields, s.Repeated, s.Revision}, s.Revision)
 }
 
 func barrierState(open bool) string {
@@ -36,58 +43,74 @@ func (c *call) sendLeft(p barrier.ParticipantState) error {
 	return c.sendParticipant(&p, status, "left")
 }
 
+// A participantBody is a participant of a double barrier as its own client sees it.
+type participantBody struct {
+	Name         string     `json:"name"`
+	ID           string     `json:"id"`
+	State        string     `json:"state"`
+	Session      string     `json:"session,omitempty"`
+	Token        lock.Token `json:"token,omitempty"`
+	Count        int        `json:"count,omitempty"`
+	Participants int        `json:"participants"`
+	*ttlFields
+	deadlineFields
+	OneShot  bool  `json:"one_shot,omitempty"`
+	Repeated bool  `json:"repeated,omitempty"`
+	Revision int64 `json:"revision"`
+}
+
 func (c *call) sendParticipant(p *barrier.ParticipantState, status int, state string) error {
-	o := c.beginObject()
-	o.str("name", p.Name)
-	o.str("id", p.ID)
-	o.str("state", state)
-	o.optSession("session", p.Session)
-	o.optNum("token", int64(p.Token))
-	o.optNum("count", int64(p.Count))
-	o.num("participants", int64(p.Participants))
-	if p.TTL > 0 {
-		o.ttl(p.TTL)
+	body := participantBody{
+		Name: p.Name, ID: p.ID, State: state, Session: sessionText(p.Session), Token: p.Token, Count: p.Count, Participants: p.Participants,
+		deadlineFields: c.newDeadlineFields(p.Deadline), OneShot: p.OneShot, Repeated: p.Repeated, Revision: p.Revision,
 	}
-	o.deadline(p.Deadline)
-	o.optFlag("one_shot", p.OneShot)
-	o.optFlag("repeated", p.Repeated)
-	return c.reply(status, p.Revision)
+	if p.TTL > 0 {
+		body.ttlFields = new(c.newTTLFields(p.TTL))
+	}
+	return c.reply(status, body, p.Revision)
+}
+
+type doubleBarrierFields struct {
+	Name  string `json:"name"`
+	State string `json:"state"`
+	Count int    `json:"count,omitempty"`
+	Total int    `json:"total"`
+}
+
+// A listedParticipant is a participant of a double barrier as every client sees it.
+type listedParticipant struct {
+	ID      string `json:"id"`
+	Session string `json:"session,omitempty"`
+	Count   int    `json:"count,omitempty"`
+	Owner   string `json:"owner,omitempty"`
+	protocolFields
+	Since string `json:"since,omitempty"`
 }
 
 func (c *call) sendDoubleBarrier(g barrier.DoubleBarrierState) error {
-	o := c.beginObject()
-	o.str("name", g.Name)
-	o.str("state", barrierState(g.Open))
-	o.optNum("count", int64(g.Count))
-	o.num("total", int64(g.Total))
-	o.objects("participants", len(g.Participants), func(i int) {
-		p := &g.Participants[i]
-		o.str("id", p.ID)
-		o.optSession("session", p.Session)
-		o.optNum("count", int64(p.Count))
-		o.optStr("owner", p.Owner)
-		o.protocol(p.Protocol)
-		o.optTime("since", p.Since)
+	fields := doubleBarrierFields{Name: g.Name, State: barrierState(g.Open), Count: g.Count, Total: g.Total}
+	participants := bodiesOf(g.Participants, func(p *barrier.Participant) listedParticipant {
+		return listedParticipant{
+			ID: p.ID, Session: sessionText(p.Session), Count: p.Count, Owner: p.Owner,
+			protocolFields: newProtocolFields(p.Protocol), Since: timeText(p.Since),
+		}
 	})
-	return c.ok(g.Revision)
+	return c.sendJSON(struct {
+		doubleBarrierFields
+		Participants []listedParticipant `json:"participants"`
+		Revision     int64               `json:"revision"`
+	}{fields, participants, g.Revision}, g.Revision)
 }
 
-// barrierErrorFields writes the additional data of barrier errors. It returns the revision of an error that
-// has one, else 0.
-func (o *jsonWriter) barrierErrorFields(err error) (revision int64) {
+// addBarrierError adds the data of barrier errors.
+func (b *problemBody) addBarrierError(err error) {
 	if e, ok := errors.AsType[*barrier.ClosedError](err); ok {
-		o.str("name", e.Name)
-		o.optStr("owner", e.Owner)
-		o.optTime("since", e.Since)
+		b.Name, b.Owner, b.Since, b.Revision = &e.Name, e.Owner, timeText(e.Since), e.Revision
 		if e.Count > 0 { // a double barrier
-			o.num("count", int64(e.Count))
-			o.num("participants", int64(e.Participants))
+			b.Count, b.Participants = &e.Count, &e.Participants
 		}
-		return e.Revision
 	}
 	if e, ok := errors.AsType[*barrier.CountError](err); ok {
-		o.str("name", e.Name)
-		o.num("count", int64(e.Others))
+		b.Name, b.Count = &e.Name, &e.Others
 	}
-	return 0
 }

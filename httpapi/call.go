@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"net/url"
 	"runtime/debug"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -37,7 +37,8 @@ type call struct {
 
 	in           input         // the request's fields and parameters
 	body         []byte        // the complete request body
-	out          jsonWriter    // the response body
+	out          bytes.Buffer  // the response body
+	ttlWarning   string        // follows each granted TTL; empty: the request's ttl is within the limits, or there is none
 	slot         share.Slot    // in the limit of waits, for example, or only in its account's share of the turns
 	turn         chan struct{} // the channel of api.turns in which this call has a token; nil: none
 	sentStatus   int           // the response status; 0: nothing has been sent
@@ -72,8 +73,7 @@ func (a *API) serve(g *gin.Context, r *route, param string) {
 	c := callPool.Get().(*call)
 	c.api, c.route, c.w, c.r, c.param = a, r, g.Writer, g.Request, param
 	c.sentStatus, c.truncated, c.ownDeadlines, c.started = 0, false, false, time.Now()
-	c.sentRevision, c.sentToken, c.errorCode = 0, 0, ""
-	c.out.arrived, c.out.ttlWarning = c.started, ""
+	c.sentRevision, c.sentToken, c.errorCode, c.ttlWarning = 0, 0, "", ""
 	if c.carrier, _ = unwrap(c.w).(*streamapi.RESTWriter); c.carrier != nil {
 		c.carrier.Urgent = r.class == priority || r.class == renewal
 	}
@@ -145,8 +145,8 @@ func (c *call) finish() {
 	if cap(c.body) > maxPooledBuffer {
 		c.body = nil
 	}
-	if cap(c.out.b) > maxPooledBuffer {
-		c.out.b = nil
+	if c.out.Cap() > maxPooledBuffer {
+		c.out = bytes.Buffer{}
 	}
 	c.body, c.w, c.r, c.carrier, c.param, c.in = c.body[:0], nil, nil, nil, "", input{}
 	callPool.Put(c)
@@ -257,53 +257,4 @@ func (c *call) query(allowed ...string) (url.Values, error) {
 		}
 	}
 	return q, nil
-}
-
-var (
-	closeConnection = []string{"close"}
-
-	jsonType    = []string{"application/json"}
-	problemType = []string{"application/problem+json"}
-)
-
-// beginObject starts a JSON object in c.out and returns c.out.
-func (c *call) beginObject() *jsonWriter {
-	c.out.reset()
-	c.out.open()
-	return &c.out
-}
-
-// ok adds the revision to the JSON object in c.out, ends it, and sends it with status 200.
-func (c *call) ok(revision int64) error { return c.reply(http.StatusOK, revision) }
-
-// reply is ok with any status.
-func (c *call) reply(status int, revision int64) error {
-	c.out.num("revision", revision)
-	c.out.close()
-	c.send(status, jsonType, revision)
-	return nil
-}
-
-func (c *call) send(status int, contentType []string, revision int64) {
-	if len(c.out.b) > 0 {
-		c.out.b = append(c.out.b, '\n') // so that a terminal shows its prompt on a new line
-	}
-	c.sendBytes(status, contentType, revision, c.out.b)
-}
-
-// sendBytes sends a response. It first releases the read slot, because a client that reads slowly must not
-// block others.
-func (c *call) sendBytes(status int, contentType []string, revision int64, body []byte) {
-	c.releaseReadSlot()
-	h := c.w.Header()
-	h["Content-Type"] = contentType
-	if revision > 0 {
-		h["Lockkeeper-Revision"] = []string{strconv.FormatInt(revision, 10)}
-	}
-	if c.ownDeadlines {
-		_ = c.controller().SetWriteDeadline(time.Now().Add(c.api.limits.WriteTimeout))
-	}
-	c.sentStatus, c.sentRevision = status, revision
-	c.w.WriteHeader(status)
-	_, _ = c.w.Write(body) // an error means that the client is gone or does not read
 }

@@ -45,14 +45,15 @@ func (c *call) putValue() error {
 }
 
 func (c *call) sendWritten(v data.Value) error {
-	o := c.beginObject()
-	o.str("name", v.Name)
-	o.num("version", int64(v.Version))
-	o.num("czxid", v.Czxid)
-	o.num("mzxid", v.Mzxid)
-	o.optTime("created", v.Created)
-	o.optTime("modified", v.Modified)
-	return c.ok(v.Revision)
+	return c.sendJSON(struct {
+		Name     string `json:"name"`
+		Version  int32  `json:"version"`
+		Czxid    int64  `json:"czxid"`
+		Mzxid    int64  `json:"mzxid"`
+		Created  string `json:"created,omitempty"`
+		Modified string `json:"modified,omitempty"`
+		Revision int64  `json:"revision"`
+	}{v.Name, v.Version, v.Czxid, v.Mzxid, timeText(v.Created), timeText(v.Modified), v.Revision}, v.Revision)
 }
 
 func (c *call) deleteValue() error {
@@ -63,10 +64,7 @@ func (c *call) deleteValue() error {
 }
 
 func (c *call) sendDeleted(revision int64) error {
-	o := c.beginObject()
-	o.str("name", c.param)
-	o.str("state", "deleted")
-	return c.ok(revision)
+	return c.sendJSON(stateBody{Name: c.param, State: "deleted", Revision: revision}, revision)
 }
 
 // readGuard reads the conditions of a write into c.in: the lock and the token that must hold it, and the version of
@@ -110,21 +108,15 @@ func versionParam(q url.Values) (int32, error) {
 	return int32(n), nil
 }
 
-// dataErrorFields writes the additional data of errors from guarded writes. It returns the revision of an
-// error that has one, else 0.
-func (o *jsonWriter) dataErrorFields(err error) (revision int64) {
+// addDataError adds the data of errors from guarded writes.
+func (b *problemBody) addDataError(err error) {
 	if e, ok := errors.AsType[*data.NotHolderError](err); ok {
-		o.str("name", e.Lock)
-		o.optNum("token", int64(e.Token))
-		o.optContender("holder", &e.Holder)
-		return e.Revision
+		b.Name, b.Token, b.Holder, b.Revision = &e.Lock, optionalToken(e.Token), optionalContender(&e.Holder, nil), e.Revision
 	}
 	if e, ok := errors.AsType[*data.VersionError](err); ok {
-		o.str("name", e.Name)
+		b.Name, b.Revision = &e.Name, e.Revision
 		if e.Actual >= 0 { // -1: there is no data
-			o.num("version", int64(e.Actual))
+			b.Version = &e.Actual
 		}
-		return e.Revision
 	}
-	return 0
 }

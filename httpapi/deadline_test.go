@@ -21,13 +21,11 @@ func TestDeadlineAfterIsRoundedDown(t *testing.T) {
 		{arrived.Add(-time.Second), nil},
 		{time.Time{}, nil},
 	} {
-		o := jsonWriter{arrived: arrived}
-		o.open()
-		o.deadline(tt.deadline)
-		o.close()
+		c := call{started: arrived}
+		text, _ := json.Marshal(c.newDeadlineFields(tt.deadline))
 		var got map[string]any
-		if err := json.Unmarshal(o.b, &got); err != nil || got["deadline_after_ms"] != tt.want {
-			t.Errorf("the response is %s, %v; want deadline_after_ms %v", o.b, err, tt.want)
+		if err := json.Unmarshal(text, &got); err != nil || got["deadline_after_ms"] != tt.want {
+			t.Errorf("the response is %s, %v; want deadline_after_ms %v", text, err, tt.want)
 		}
 	}
 }

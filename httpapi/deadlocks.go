@@ -6,16 +6,21 @@ import (
 )
 
 func (c *call) sendDeadlocks(d lock.Deadlocks) error {
-	o := c.beginObject()
-	o.objects("deadlocks", len(d.Cycles), func(i int) {
-		cycle := &d.Cycles[i]
-		o.actors("cycle", cycle.Links)
-		o.num("actors", int64(cycle.Actors))
-		o.optTime("since", cycle.Since)
-	})
-	o.num("total", int64(d.Total))
-	o.optNum("search_limit", int64(d.Limit)) // 0: the search was complete
-	return c.ok(d.Revision)
+	type deadlock struct {
+		Cycle  []actorBody `json:"cycle"`
+		Actors int         `json:"actors"`
+		Since  string      `json:"since,omitempty"`
+	}
+	list := make([]deadlock, len(d.Cycles))
+	for i, cycle := range d.Cycles {
+		list[i] = deadlock{Cycle: bodiesOf(cycle.Links, newActorBody), Actors: cycle.Actors, Since: timeText(cycle.Since)}
+	}
+	return c.sendJSON(struct {
+		Deadlocks   []deadlock `json:"deadlocks"`
+		Total       int        `json:"total"`
+		SearchLimit int        `json:"search_limit,omitempty"` // 0: the search was complete
+		Revision    int64      `json:"revision"`
+	}{list, d.Total, d.Limit, d.Revision}, d.Revision)
 }
 
 // getBlockers sends the chain of actors that a session or a ticket waits for. If the request names neither, or the
@@ -36,37 +41,44 @@ func (c *call) getBlockers() error {
 }
 
 func (c *call) sendChain(chain lock.Chain) error {
-	o := c.beginObject()
-	o.str("name", chain.Name)
-	o.actors("chain", chain.Links)
-	o.flag("cycle", chain.Cycle)
-	o.optNum("search_limit", int64(chain.Limit)) // 0: the search was complete
-	return c.ok(chain.Revision)
+	return c.sendJSON(struct {
+		Name        string      `json:"name"`
+		Chain       []actorBody `json:"chain"`
+		Cycle       bool        `json:"cycle"`
+		SearchLimit int         `json:"search_limit,omitempty"` // 0: the search was complete
+		Revision    int64       `json:"revision"`
+	}{chain.Name, bodiesOf(chain.Links, newActorBody), chain.Cycle, chain.Limit, chain.Revision}, chain.Revision)
 }
 
-// actors writes a cycle or chain of waits, in which each actor waits for the next one. An actor is a session
+// An actorBody is an actor in a cycle or chain of waits, in which each actor waits for the next one. An actor is a session
 // together with an owner that its requests name: a session with two owners is two actors.
-func (o *jsonWriter) actors(name string, list []lock.BlockedActor) {
-	o.objects(name, len(list), func(i int) {
-		k := &list[i]
-		o.optSession("session", k.Session)
-		o.optStr("owner", k.Owner)
-		o.protocol(k.Protocol)
-		o.optLockRef("holds", &k.Holds)
-		o.optLockRef("waits", &k.Waits)
-	})
+type actorBody struct {
+	Session string `json:"session,omitempty"`
+	Owner   string `json:"owner,omitempty"`
+	protocolFields
+	Holds *lockRefBody `json:"holds,omitempty"`
+	Waits *lockRefBody `json:"waits,omitempty"`
 }
 
-// optLockRef writes a lock together with an actor's hold or wait for it.
-func (o *jsonWriter) optLockRef(name string, s *lock.LockRef) {
-	if s.Name == "" {
-		return
+func newActorBody(a *lock.BlockedActor) actorBody {
+	return actorBody{
+		Session: sessionText(a.Session), Owner: a.Owner, protocolFields: newProtocolFields(a.Protocol),
+		Holds: optionalLockRef(&a.Holds), Waits: optionalLockRef(&a.Waits),
 	}
-	o.key(name)
-	o.open()
-	o.str("name", s.Name)
-	o.optNum("token", int64(s.Token))
-	o.str("state", string(s.State))
-	o.optTime("since", s.Since)
-	o.close()
+}
+
+// A lockRefBody is a lock together with an actor's hold or wait for it.
+type lockRefBody struct {
+	Name  string     `json:"name"`
+	Token lock.Token `json:"token,omitempty"`
+	State lock.State `json:"state"`
+	Since string     `json:"since,omitempty"`
+}
+
+// optionalLockRef returns nil if ref names no lock.
+func optionalLockRef(ref *lock.LockRef) *lockRefBody {
+	if ref.Name == "" {
+		return nil
+	}
+	return &lockRefBody{Name: ref.Name, Token: ref.Token, State: ref.State, Since: timeText(ref.Since)}
 }

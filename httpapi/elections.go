@@ -12,54 +12,46 @@ import (
 // sendProclaimed sends the result of a change of the leader's value. The result is a ReleaseResult, but nothing is
 // released: the leader keeps leading.
 func (c *call) sendProclaimed(d lock.ReleaseResult) error {
-	o := c.beginObject()
-	o.str("name", d.Name)
-	o.optNum("token", int64(d.Token))
-	o.str("state", string(lock.Held))
-	return c.ok(d.Revision)
+	return c.sendJSON(releaseBody{Name: d.Name, Token: d.Token, State: lock.Held, Revision: d.Revision}, d.Revision)
 }
 
 func (c *call) sendElection(q lock.Queue) error {
-	c.beginObject().electionFields(&q)
-	return c.ok(q.Revision)
+	return c.sendJSON(struct {
+		electionFields
+		Revision int64 `json:"revision"`
+	}{newElectionFields(&q, nil), q.Revision}, q.Revision)
 }
 
 // sendTerm is sendHold for elections: it sends a leader's term, which is a hold, or a candidate's place in
 // the queue.
 func (c *call) sendTerm(h lock.Hold) error {
 	c.sentToken = h.Token
-	o := c.beginObject()
-	o.holdFields(&h)
-	o.candidacyFields(&h.Contender)
-	return c.reply(holdStatus(h.State), h.Revision)
+	body := c.newHoldBody(&h)
+	body.Value, body.Priority = h.Value, h.Priority
+	return c.reply(holdStatus(h.State), body, h.Revision)
 }
 
-func (o *jsonWriter) electionFields(q *lock.Queue) {
-	o.str("name", q.Name)
-	waiters := q.Contenders
-	if len(waiters) > 0 && waiters[0].State == lock.Held {
-		o.str("state", string(election.HasLeader))
-		o.key("leader")
-		o.candidate(&waiters[0])
-		waiters = waiters[1:]
-	} else {
-		o.str("state", string(election.NoLeader))
+type electionFields struct {
+	Name       string           `json:"name"`
+	State      election.State   `json:"state"`
+	Leader     *contenderBody   `json:"leader,omitempty"`
+	Total      int              `json:"total"`
+	Candidates []*contenderBody `json:"candidates"`
+}
+
+func newElectionFields(q *lock.Queue, ends reservationEnds) electionFields {
+	all := bodiesOf(q.Contenders, func(c *lock.Contender) *contenderBody { return newCandidateBody(c, ends) })
+	if len(all) > 0 && all[0].State == lock.Held {
+		return electionFields{Name: q.Name, State: election.HasLeader, Leader: all[0], Total: q.Total, Candidates: all[1:]}
 	}
-	o.num("total", int64(q.Total))
-	o.array("candidates", len(waiters), func(i int) { o.candidate(&waiters[i]) })
+	return electionFields{Name: q.Name, State: election.NoLeader, Total: q.Total, Candidates: all}
 }
 
-// candidate writes the leader or a waiting candidate as every client sees it, as a JSON object.
-func (o *jsonWriter) candidate(c *lock.Contender) {
-	o.open()
-	o.contenderFields(c)
-	o.candidacyFields(c)
-	o.close()
-}
-
-func (o *jsonWriter) candidacyFields(c *lock.Contender) {
-	o.optStr("value", c.Value)
-	o.optNum("priority", c.Priority)
+// newCandidateBody returns the leader or a waiting candidate as every client sees it.
+func newCandidateBody(c *lock.Contender, ends reservationEnds) *contenderBody {
+	body := newContenderBody(c, ends)
+	body.Value, body.Priority = c.Value, c.Priority
+	return body
 }
 
 // observe streams the state of an election and its changes, until the client disconnects or the server closes.
@@ -100,28 +92,31 @@ func (c *call) observe() error {
 		if err := checkRight(); err != nil { // the account may have lost the right
 			return err
 		}
-		c.out.observation(string(now.State), &now)
+		c.writeObservation(string(now.State), &now)
 		if now.HandOverCandidate.Token != 0 && now.HandOverCandidate.Token != lastAsked {
-			c.out.observation("asked", &now)
+			c.writeObservation("asked", &now)
 		}
 		lastAsked = now.HandOverCandidate.Token
 		return nil
 	})
 }
 
-// observation writes the state of an election as a server-sent event.
-func (o *jsonWriter) observation(event string, now *election.Observation) {
-	o.serverEvent(event, func() {
-		o.str("name", now.Name)
-		o.str("state", string(now.State))
-		if now.State == election.HasLeader {
-			o.key("leader")
-			o.candidate(&now.Leader)
-			if now.HandOverCandidate.Token != 0 {
-				o.key("asked")
-				o.candidate(&now.HandOverCandidate)
-			}
+type observationBody struct {
+	Name     string         `json:"name"`
+	State    election.State `json:"state"`
+	Leader   *contenderBody `json:"leader,omitempty"`
+	Asked    *contenderBody `json:"asked,omitempty"` // the candidate to which the leader is asked to hand over
+	Revision int64          `json:"revision"`
+}
+
+// writeObservation writes the state of an election to c.out, as a server-sent event.
+func (c *call) writeObservation(event string, now *election.Observation) {
+	body := observationBody{Name: now.Name, State: now.State, Revision: now.Revision}
+	if now.State == election.HasLeader {
+		body.Leader = newCandidateBody(&now.Leader, nil)
+		if now.HandOverCandidate.Token != 0 {
+			body.Asked = newCandidateBody(&now.HandOverCandidate, nil)
 		}
-		o.num("revision", now.Revision)
-	})
+	}
+	c.writeServerEvent(event, body)
 }

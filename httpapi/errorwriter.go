@@ -23,6 +23,49 @@ const problemURN = "urn:lockkeeper:problem:"
 // as long.
 var retryAfter = []string{"1"}
 
+// A problemBody is an RFC 9457 problem. Each kind of error sets only some of the fields after Detail. A pointer marks a
+// field that its errors have even if the value is 0 or empty.
+type problemBody struct {
+	Type   string `json:"type"`
+	Title  string `json:"title"`
+	Status int    `json:"status"`
+	Code   string `json:"code"`
+	Detail string `json:"detail"`
+
+	Field     *string  `json:"field,omitempty"`
+	Account   string   `json:"account,omitempty"`
+	Needs     *string  `json:"needs,omitempty"`
+	Voters    *int     `json:"voters,omitempty"`
+	Need      *int     `json:"need,omitempty"`
+	Answering []string `json:"answering,omitempty"`
+	Silent    []string `json:"silent,omitempty"`
+	Fix       *string  `json:"fix,omitempty"`
+
+	Name     *string        `json:"name,omitempty"`
+	Session  string         `json:"session,omitempty"`
+	Token    *lock.Token    `json:"token,omitempty"`
+	Holder   *contenderBody `json:"holder,omitempty"`
+	Position *int           `json:"position,omitempty"`
+	waitFields
+	Cycle        []actorBody `json:"cycle,omitzero"`
+	Cause        *string     `json:"cause,omitempty"`
+	Reason       string      `json:"reason,omitempty"`
+	Permits      *int        `json:"permits,omitempty"`
+	Limit        *int        `json:"limit,omitempty"`
+	InUse        *int        `json:"in_use,omitempty"`
+	Waiting      *int        `json:"waiting,omitempty"`
+	Owner        string      `json:"owner,omitempty"`
+	Since        string      `json:"since,omitempty"`
+	Count        *int        `json:"count,omitempty"`
+	Participants *int        `json:"participants,omitempty"`
+	Version      *int32      `json:"version,omitempty"`
+	Highest      *lock.Token `json:"highest,omitempty"`
+
+	Routes   []string `json:"routes,omitempty"`
+	Allow    *string  `json:"allow,omitempty"`
+	Revision int64    `json:"revision,omitempty"`
+}
+
 // writeError sends err as an RFC 9457 problem.
 func (c *call) writeError(err error) {
 	if c.ctx != nil {
@@ -43,29 +86,22 @@ func (c *call) writeError(err error) {
 		c.api.log.Error("internal error", "route", c.route.pattern, "err", err)
 		err = errInternal // the original text may contain internal details
 	}
-	o := c.beginObject()
-	o.str("type", problemURN+p.code)
-	o.str("title", p.title)
-	o.num("status", int64(p.status))
-	o.str("code", p.code)
-	o.str("detail", redact.Text(err.Error()))
-	revision := o.errorFields(err)
+	body := problemBody{Type: problemURN + p.code, Title: p.title, Status: p.status, Code: p.code, Detail: redact.Text(err.Error())}
+	body.addError(err)
 	if errors.Is(err, stall.ErrStalled) { // Config.Revision could block
-		revision = c.api.cfg.Health().Revision
+		body.Revision = c.api.cfg.Health().Revision
 	}
-	if revision == 0 {
+	if body.Revision == 0 {
 		// A member responds only when its own copy of the data includes the request's result. So this revision is at
 		// least that of the data on which the error is based.
-		revision = c.api.cfg.Revision()
+		body.Revision = c.api.cfg.Revision()
 	}
 	switch {
 	case errors.Is(err, errUnknownRoute):
-		o.listRoutes()
+		body.Routes = bodiesOf(routes(), func(r *route) string { return r.method + " " + r.pattern })
 	case errors.Is(err, errWrongMethod):
-		o.str("allow", c.w.Header().Get("Allow")) // set by gin or collection.find
+		body.Allow = new(c.w.Header().Get("Allow")) // set by gin or collection.find
 	}
-	o.optNum("revision", revision)
-	o.close()
 	if p.retry {
 		c.w.Header()["Retry-After"] = retryAfter
 	}
@@ -82,85 +118,66 @@ func (c *call) writeError(err error) {
 		c.w.Header().Add("Connection", "Upgrade")
 	}
 	c.errorCode = p.code
-	c.send(p.status, problemType, revision)
+	c.out.Reset()
+	_ = c.writeJSON(body) // it has no time.Time
+	c.sendBytes(p.status, problemType, body.Revision, c.out.Bytes())
 }
 
-// errorFields writes the additional data of typed errors. It returns the revision of an error that has one,
-// else 0.
-func (o *jsonWriter) errorFields(err error) (revision int64) {
+// addError adds the data of typed errors, including the revision of an error that has one.
+func (b *problemBody) addError(err error) {
 	if e, ok := errors.AsType[*lease.InputError](err); ok {
-		o.str("field", e.Field)
-		o.optStr("fix", redact.Text(e.Fix))
+		b.Field = &e.Field
+		if e.Fix != "" {
+			b.Fix = new(redact.Text(e.Fix))
+		}
 	}
 	if e, ok := errors.AsType[*fixError](err); ok {
-		o.str("fix", redact.Text(e.fix))
+		b.Fix = new(redact.Text(e.fix))
 	}
 	if errors.Is(err, behind.ErrRevision) {
-		o.str("fix", "check that min_revision is from a response of this cluster; if it is, this member is slow or has no quorum, so ask another")
+		b.Fix = new("check that min_revision is from a response of this cluster; if it is, this member is slow or has no quorum, so ask another")
 	}
 	if e, ok := errors.AsType[*access.DeniedError](err); ok {
-		o.optStr("account", e.Account)
-		o.str("needs", e.Needs.String())
-		o.str("fix", redact.Text(e.Fix()))
+		b.Account, b.Needs, b.Fix = e.Account, new(e.Needs.String()), new(redact.Text(e.Fix()))
 	}
 	if e, ok := errors.AsType[*access.AuthError](err); ok {
-		o.str("fix", redact.Text(e.Fix))
+		b.Fix = new(redact.Text(e.Fix))
 	}
 	if e, ok := errors.AsType[*lock.HeldError](err); ok {
-		o.str("name", e.Name)
-		o.optContender("holder", &e.Holder)
-		o.num("position", int64(e.Position))
-		o.optNum("ahead", int64(e.Position))
-		o.optExpectedWait(e.ExpectedWait)
-		revision = e.Revision
+		b.Name, b.Holder, b.Position, b.Revision = &e.Name, optionalContender(&e.Holder, nil), &e.Position, e.Revision
+		b.Ahead, b.ExpectedWait = e.Position, expectedWaitText(e.ExpectedWait)
 	}
 	if e, ok := errors.AsType[*lock.DeadlockError](err); ok {
-		o.str("name", e.Name)
-		o.actors("cycle", e.Cycle)
-		revision = e.Revision
+		b.Name, b.Cycle, b.Revision = &e.Name, bodiesOf(e.Cycle, newActorBody), e.Revision
 	}
 	if e, ok := errors.AsType[*lock.HoldLostError](err); ok {
-		o.str("name", e.Name)
-		o.optNum("token", int64(e.Token))
-		o.str("cause", e.Cause)
-		o.optStr("reason", e.Reason)
+		b.Name, b.Token, b.Cause, b.Reason = &e.Name, optionalToken(e.Token), &e.Cause, e.Reason
 	} else if e, ok := errors.AsType[*lease.LostError](err); ok {
-		o.optSession("session", e.ID)
-		o.str("cause", string(e.Cause))
+		b.Session, b.Cause = sessionText(e.ID), new(string(e.Cause))
 	}
 	if e, ok := errors.AsType[*lock.PermitsError](err); ok {
-		o.str("name", e.Name)
-		o.num("permits", int64(e.Permits))
-		o.num("limit", int64(e.Limit))
-		o.num("in_use", int64(e.InUse))
-		o.num("waiting", int64(e.Waiting))
-		revision = e.Revision
+		b.Name, b.Permits, b.Limit, b.InUse, b.Waiting, b.Revision = &e.Name, &e.Permits, &e.Limit, &e.InUse, &e.Waiting, e.Revision
 	}
 	if e, ok := errors.AsType[*quorum.QuorumError](err); ok {
-		o.num("voters", int64(e.Voters))
-		o.num("need", int64(e.Need))
-		o.optStrings("answering", e.Answering)
-		o.optStrings("silent", e.Silent)
-		fix := "restart the members that do not answer, or add a member before you remove one; to continue anyway, set force"
+		b.Voters, b.Need, b.Answering, b.Silent = &e.Voters, &e.Need, e.Answering, e.Silent
+		b.Fix = new("restart the members that do not answer, or add a member before you remove one; to continue anyway, set force")
 		if e.Voters == 0 { // the change would remove the last voter
-			fix = "add another member first; to shut the cluster down, stop this member"
+			b.Fix = new("add another member first; to shut the cluster down, stop this member")
 		}
-		o.str("fix", fix)
 	}
-	if at := max(o.barrierErrorFields(err), o.dataErrorFields(err)); at != 0 {
-		revision = at
-	}
+	b.addBarrierError(err)
+	b.addDataError(err)
 	if e, ok := errors.AsType[*lock.StaleTokenError](err); ok {
-		o.str("name", e.Fence)
-		o.num("token", int64(e.Token))
-		o.num("highest", int64(e.Highest))
+		b.Name, b.Token, b.Highest = &e.Fence, &e.Token, &e.Highest
 	}
-	return revision
 }
 
-func (o *jsonWriter) listRoutes() {
-	list := routes()
-	o.array("routes", len(list), func(i int) { o.b = appendString(o.b, list[i].method+" "+list[i].pattern) })
+// optionalToken returns nil if token is 0.
+func optionalToken(token lock.Token) *lock.Token {
+	if token == 0 {
+		return nil
+	}
+	return &token
 }
 
 // shutdownError returns [store.ErrClosed] if err was caused by the server's shutdown, which cancels ctx.

@@ -56,10 +56,10 @@ func (c *call) events() error {
 	// Send an id immediately, so that a client that disconnects before the first event can resume too.
 	switch {
 	case gap:
-		c.out.eventID(start)
-		c.out.gap(*after)
+		c.writeEventID(start)
+		c.writeGap(*after)
 	case after == nil:
-		c.out.position(start)
+		c.writePosition(start)
 	}
 	return c.sendEvents(func(ctx context.Context) error {
 		upTo := lock.EventID{Revision: c.api.cfg.Revision(), Index: math.MaxInt32}
@@ -67,10 +67,10 @@ func (c *call) events() error {
 		if err != nil {
 			// After Limits.Heartbeat without an event, the client has all events up to upTo. Send that id, because the
 			// member may soon be unable to resume after the client's older id.
-			c.out.position(upTo)
+			c.writePosition(upTo)
 			return err
 		}
-		c.out.event(&e)
+		c.writeEvent(&e)
 		if interval > 0 {
 			c.collectEvents(ctx, sub, interval)
 		}
@@ -101,12 +101,12 @@ func (c *call) collectEvents(ctx context.Context, sub api.Subscription, interval
 	ended, cancel := context.WithCancel(ctx)
 	cancel() // with it, Next returns only the pending events
 	addPending := func() (full bool) {
-		for len(c.out.b) < maxCollected {
+		for c.out.Len() < maxCollected {
 			e, err := sub.Next(ended)
 			if err != nil {
 				return false // if the subscription has ended, the caller's next call reports that
 			}
-			c.out.event(&e)
+			c.writeEvent(&e)
 		}
 		return true
 	}
@@ -136,7 +136,8 @@ func (c *call) beginEventStream() {
 	h.Set("Lockkeeper-Revision", strconv.FormatInt(c.api.cfg.Revision(), 10))
 	c.sentStatus = http.StatusOK
 	c.w.WriteHeader(http.StatusOK)
-	c.out.b = append(c.out.b[:0], "retry: 1000\n\n"...)
+	c.out.Reset()
+	c.out.WriteString("retry: 1000\n\n")
 }
 
 // sendEvents sends c.out, and then repeatedly the output that next writes to c.out. The context of next ends
@@ -153,7 +154,7 @@ func (c *call) sendEvents(next func(ctx context.Context) error) error {
 			return nil
 		}
 		heartbeat, cancel := context.WithTimeout(ctx, c.api.limits.Heartbeat)
-		c.out.reset()
+		c.out.Reset()
 		err := next(heartbeat)
 		timedOut := heartbeat.Err() != nil
 		cancel()
@@ -162,7 +163,7 @@ func (c *call) sendEvents(next func(ctx context.Context) error) error {
 		case ctx.Err() != nil:
 			return nil
 		case timedOut:
-			c.out.b = append(c.out.b, ": still here\n\n"...)
+			c.out.WriteString(": still here\n\n")
 		default:
 			c.api.log.Debug("event stream ended", "err", err)
 			return nil
@@ -174,7 +175,7 @@ func (c *call) sendEvents(next func(ctx context.Context) error) error {
 func (c *call) flush() error {
 	control := c.controller()
 	_ = control.SetWriteDeadline(time.Now().Add(c.api.limits.WriteTimeout))
-	if _, err := c.w.Write(c.out.b); err != nil {
+	if _, err := c.w.Write(c.out.Bytes()); err != nil {
 		return err
 	}
 	// The Flush method of gin's writer returns no error, but an error is how a disconnected client is
@@ -190,70 +191,71 @@ func unwrap(w http.ResponseWriter) http.ResponseWriter {
 	return w
 }
 
-func (o *jsonWriter) eventID(id lock.EventID) {
-	o.b = append(o.b, "id: "...)
-	o.b = strconv.AppendInt(o.b, id.Revision, 10)
-	o.b = append(o.b, '-')
-	o.b = strconv.AppendInt(o.b, int64(id.Index), 10)
-	o.b = append(o.b, '\n')
-}
+func (c *call) writeEventID(id lock.EventID) { c.out.WriteString("id: " + id.String() + "\n") }
 
-// position writes the event "position", which only has an id. Some clients, such as npm's eventsource, discard an event without
+// writePosition writes the event "position", which only has an id. Some clients, such as npm's eventsource, discard an event without
 // the field data, and its id too. The empty field has no colon, so programs that parse the lines "data: …" as JSON skip it.
-func (o *jsonWriter) position(id lock.EventID) {
-	o.eventID(id)
-	o.b = append(o.b, "event: position\ndata\n\n"...)
+func (c *call) writePosition(id lock.EventID) {
+	c.writeEventID(id)
+	c.out.WriteString("event: position\ndata\n\n")
 }
 
-// serverEvent writes a server-sent event. Its data is a JSON object, whose fields are written by fields.
-func (o *jsonWriter) serverEvent(name string, fields func()) {
-	o.b = append(o.b, "event: "...)
-	o.b = append(o.b, name...)
-	o.b = append(o.b, "\ndata: "...)
-	o.open()
-	fields()
-	o.close()
-	o.b = append(o.b, "\n\n"...)
+// writeServerEvent writes a server-sent event to c.out. data becomes a JSON object, and must have no time.Time.
+func (c *call) writeServerEvent(name string, data any) {
+	c.out.WriteString("event: " + name + "\ndata: ")
+	_ = c.writeJSON(data)
+	c.out.WriteByte('\n')
 }
 
-func (o *jsonWriter) event(e *lock.Event) {
-	o.eventID(e.ID)
-	o.serverEvent(string(e.Kind), func() { o.eventFields(e) })
+func (c *call) writeEvent(e *lock.Event) {
+	c.writeEventID(e.ID)
+	c.writeServerEvent(string(e.Kind), newEventBody(e))
 }
 
-func (o *jsonWriter) eventFields(e *lock.Event) {
-	o.str("kind", string(e.Kind))
-	o.str("name", e.Name)
-	o.num("token", int64(e.Token))
-	o.optSession("session", e.Session)
-	o.optNum("permits", int64(e.Permits))
-	o.optStr("owner", e.Owner)
-	o.optStr("account", e.Account)
-	o.optStr("cause", e.Cause)
-	o.optStr("reason", e.Reason)
-	o.optTime("time", e.Time)
-	o.num("revision", e.ID.Revision)
+type eventBody struct {
+	ID       string         `json:"id,omitempty"` // only in a history; a stream has the id in a line of its own
+	Kind     lock.EventKind `json:"kind"`
+	Name     string         `json:"name"`
+	Token    lock.Token     `json:"token"`
+	Session  string         `json:"session,omitempty"`
+	Permits  int            `json:"permits,omitempty"`
+	Owner    string         `json:"owner,omitempty"`
+	Account  string         `json:"account,omitempty"`
+	Cause    string         `json:"cause,omitempty"`
+	Reason   string         `json:"reason,omitempty"`
+	Time     string         `json:"time,omitempty"`
+	Revision int64          `json:"revision"`
+}
+
+func newEventBody(e *lock.Event) eventBody {
+	return eventBody{
+		Kind: e.Kind, Name: e.Name, Token: e.Token, Session: sessionText(e.Session), Permits: e.Permits, Owner: e.Owner,
+		Account: e.Account, Cause: e.Cause, Reason: e.Reason, Time: timeText(e.Time), Revision: e.ID.Revision,
+	}
 }
 
 // sendHistory sends the latest events of a name, such as a lock's.
 func (c *call) sendHistory(h lock.History) error {
-	o := c.beginObject()
-	o.str("name", h.Name)
-	o.objects("events", len(h.Events), func(i int) {
-		o.str("id", h.Events[i].ID.String())
-		o.eventFields(&h.Events[i])
+	events := bodiesOf(h.Events, func(e *lock.Event) eventBody {
+		body := newEventBody(e)
+		body.ID = e.ID.String()
+		return body
 	})
-	o.flag("complete", h.Complete)
-	return c.ok(h.Revision)
+	return c.sendJSON(struct {
+		Name     string      `json:"name"`
+		Events   []eventBody `json:"events"`
+		Complete bool        `json:"complete"`
+		Revision int64       `json:"revision"`
+	}{h.Name, events, h.Complete, h.Revision}, h.Revision)
 }
 
-// gap writes the event "gap", which reports missed events. after is the last id that the client has.
-func (o *jsonWriter) gap(after lock.EventID) {
-	o.serverEvent("gap", func() {
-		o.str("kind", "gap")
-		o.str("after", after.String())
-		o.str("fix", "read the locks again: the member no longer has the events after this one")
-	})
+// writeGap writes the event "gap", which reports missed events. after is the last id that the client has.
+func (c *call) writeGap(after lock.EventID) {
+	c.writeServerEvent("gap", struct {
+		Kind  string `json:"kind"`
+		After string `json:"after"`
+		Fix   string `json:"fix"`
+	}{"gap", after.String(), "read the locks again: the member no longer has the events after this one"})
 }
 
 // parseLastEventID returns the id of the event to resume after, or nil. When a browser reconnects, it

@@ -2,6 +2,20 @@ package httpapi
 
 import "github.com/lockkeeper/lockkeeper/lock"
 
+// A Fence is the response of GET /v1/fences/{name}, or an entry of a [FencePage].
+type Fence struct {
+	Name     string     `json:"name"`
+	Highest  lock.Token `json:"highest"`            // the highest token that the fence has seen; 0: there is no such fence
+	Revision *int64     `json:"revision,omitempty"` // nil in a list
+}
+
+// A FencePage is the response of GET /v1/fences.
+type FencePage struct {
+	Fences   []Fence `json:"fences"`
+	Next     string  `json:"next,omitempty"` // the next page begins after this name; empty: this is the last page
+	Revision int64   `json:"revision"`
+}
+
 func (c *call) listFences() error {
 	if c.api.cfg.Fences == nil {
 		return errUnknownRoute
@@ -22,19 +36,11 @@ func (c *call) listFences() error {
 	if err != nil {
 		return err
 	}
-	o := c.beginObject()
-	o.objects("fences", len(page.Fences), func(i int) { o.fenceFields(&page.Fences[i]) })
-	o.optStr("next", page.Next)
-	return c.ok(page.Revision)
+	fences := bodiesOf(page.Fences, func(f *lock.Fence) Fence { return Fence{Name: f.Name, Highest: f.Token} })
+	return c.sendJSON(FencePage{Fences: fences, Next: page.Next, Revision: page.Revision}, page.Revision)
 }
 
 func (c *call) sendFence(f lock.Fence) error {
 	c.sentToken = f.Token
-	c.beginObject().fenceFields(&f)
-	return c.ok(f.Revision)
-}
-
-func (o *jsonWriter) fenceFields(f *lock.Fence) {
-	o.str("name", f.Name)
-	o.num("highest", int64(f.Token))
+	return c.sendJSON(Fence{Name: f.Name, Highest: f.Token, Revision: &f.Revision}, f.Revision)
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/internal/safejson"
-	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -92,21 +91,24 @@ func FuzzNames(f *testing.F) {
 	})
 }
 
-func FuzzAppendString(f *testing.F) {
-	for _, s := range []string{"", "a\"b\\c\n\x00\x1f", "é\u2028", "~\x7f\u0080\u009f\u00a0\u2029", "\xff\xc0a", "\ufffd"} {
+// Any text must become one line of valid JSON that cannot control a terminal.
+func FuzzWriteJSON(f *testing.F) {
+	for _, s := range []string{"", "a\"b\\c\n\x00\x1f", "é\u2028", "~\x7f\u0080\u009f\u00a0\u2029", "\xff\xc0a", "\ufffd", "<&>"} {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
-		var got string
-		b := appendString(nil, s)
-		if err := json.Unmarshal(b, &got); err != nil || !utf8.Valid(b) || bytes.ContainsFunc(b, safejson.NeedsEscape) {
-			t.Fatalf("appendString(%q) = %q: %v", s, b, err)
+		var c call
+		if err := c.writeJSON(s); err != nil {
+			t.Fatal(err)
 		}
-		want, _ := json.Marshal(s)
-		var back string
-		_ = json.Unmarshal(want, &back)
-		if got != back {
-			t.Errorf("appendString(%q) decodes to %q; want %q", s, got, back)
+		line := bytes.TrimSuffix(c.out.Bytes(), []byte("\n"))
+		var got string
+		err := json.Unmarshal(line, &got)
+		if err != nil || !utf8.Valid(line) || bytes.ContainsFunc(line, safejson.NeedsEscape) || bytes.ContainsAny(line, "\r\n") {
+			t.Fatalf("writeJSON(%q) writes %q: %v", s, line, err)
+		}
+		if want := string([]rune(s)); got != want || bytes.Count(line, []byte("<")) != strings.Count(s, "<") {
+			t.Errorf("writeJSON(%q) writes %q; want the text %q, without escapes for HTML", s, line, want)
 		}
 	})
 }
@@ -125,12 +127,4 @@ func FuzzLastEvent(f *testing.F) {
 			t.Errorf("parseLastEventID(%q) = %v, and of that id %v, %v", s, id, again, err)
 		}
 	})
-}
-
-func TestAppendHex(t *testing.T) {
-	for _, id := range []lease.ID{1, 0xdeadbeef, 1<<63 - 1} {
-		if got := string(appendHex(nil, uint64(id))); got != lease.FormatID(id) {
-			t.Errorf("appendHex(%d) = %q; want %q", id, got, lease.FormatID(id))
-		}
-	}
 }

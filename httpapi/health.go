@@ -34,8 +34,23 @@ func (h *Health) reason() (reason string, ready bool) {
 // so that supervisors do not kill the member for them.
 func (c *call) healthz() error {
 	revision := c.api.cfg.Revision()
-	c.beginObject().str("status", "alive")
-	return c.ok(revision)
+	return c.sendJSON(struct {
+		Status   string `json:"status"`
+		Revision int64  `json:"revision"`
+	}{"alive", revision}, revision)
+}
+
+type readinessBody struct {
+	Status      string `json:"status"`
+	Reason      string `json:"reason,omitempty"`
+	Quorum      bool   `json:"quorum"`
+	CaughtUp    bool   `json:"caught_up"`
+	StorageFull bool   `json:"storage_full"`
+	Member      string `json:"member,omitempty"`
+	Leader      string `json:"leader,omitempty"`
+	Cluster     string `json:"cluster,omitempty"`
+	Lag         int64  `json:"lag"`
+	Revision    int64  `json:"revision"`
 }
 
 func (c *call) readyz() error {
@@ -52,18 +67,12 @@ func (c *call) readyz() error {
 	case reason != "":
 		state = "degraded"
 	}
-	o := c.beginObject()
-	o.str("status", state)
-	o.optStr("reason", reason)
-	o.optStr("fix", h.Obstacle)
-	o.flag("quorum", h.Quorum)
-	o.flag("caught_up", h.CaughtUp)
-	o.flag("storage_full", h.StorageFull)
-	o.optStr("member", h.Member)
-	o.optStr("leader", h.Leader)
-	if !h.Stalled { // the tree has the id, and may be locked
-		o.optStr("cluster", c.api.cfg.Cluster())
+	body := readinessBody{
+		Status: state, Reason: reason, Quorum: h.Quorum, CaughtUp: h.CaughtUp, StorageFull: h.StorageFull,
+		Member: h.Member, Leader: h.Leader, Lag: h.Lag, Fix: h.Obstacle, Revision: h.Revision,
 	}
-	o.num("lag", h.Lag)
-	return c.reply(status, h.Revision)
+	if !h.Stalled { // the tree has the id, and may be locked
+		body.Cluster = c.api.cfg.Cluster()
+	}
+	return c.reply(status, body, h.Revision)
 }

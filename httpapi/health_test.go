@@ -38,7 +38,7 @@ func TestReadiness(t *testing.T) {
 		{"no quorum", Health{CaughtUp: true, Revision: 5}, 503, `"reason":"no_quorum"`},
 		{"silent leader", Health{Quorum: true, CaughtUp: true, LeaderUnreachable: true}, 503, `"status":"unavailable","reason":"leader_unreachable"`},
 		{"not caught up", Health{Quorum: true, Lag: 900, Revision: 5}, 503, `"reason":"not_caught_up"`},
-		{"old cluster", Health{Quorum: true, Obstacle: "upgrade m2"}, 503, `"reason":"old_cluster","fix":"upgrade m2"`},
+		{"old cluster", Health{Quorum: true, Obstacle: "upgrade m2"}, 503, `"reason":"old_cluster"`},
 		{"disk full", Health{Quorum: true, CaughtUp: true, StorageFull: true}, 200, `"status":"degraded","reason":"storage_full"`},
 		{"slow disk", Health{Quorum: true, CaughtUp: true, SlowDisk: true}, 200, `"status":"degraded","reason":"slow_disk"`},
 		{"healthy", Health{Quorum: true, CaughtUp: true}, 200, `"status":"ready","quorum":true`},

@@ -47,26 +47,14 @@ func readLock(s *api.Service, ctx context.Context, r *api.Request) (*lockWithJob
 }
 
 func (c *call) sendLock(l *lockWithJob) error {
-	o := c.beginLocks(1, func(int) *lock.Queue { return &l.queue })
-	o.contenders("waiters", o.lockFields(&l.queue))
-	if s := l.job; s != nil {
-		o.key("job")
-		o.open()
-		o.statusFields(s)
-		o.close()
-	}
-	return c.ok(l.queue.Revision)
-}
-
-func (o *jsonWriter) statusFields(s *job.Status) {
-	o.str("summary", s.Summary)
-	o.str("result", s.Result)
-	o.optStr("host", s.Host)
-	o.optTime("started", s.Started)
-	o.optTime("ended", s.Ended)
-	o.optNum("exit_code", int64(s.ExitCode))
-	o.optTime("last_success", s.LastSuccess)
-	o.optTime("not_before", s.NotBefore)
+	q := &l.queue
+	ends := c.findReservationEnds(1, func(int) *lock.Queue { return q })
+	return c.sendJSON(struct {
+		lockFields
+		Waiters  []*contenderBody `json:"waiters"`
+		Job      *job.Status      `json:"job,omitempty"`
+		Revision int64            `json:"revision"`
+	}{newLockFields(q, ends), newContenderBodies(q.Contenders[listedHolders(q):], ends), l.job, q.Revision}, q.Revision)
 }
 
 // listJobs lists the scheduled jobs, the troubled ones first.
@@ -87,24 +75,37 @@ func (c *call) listJobs() error {
 	if err != nil {
 		return err
 	}
-	o := c.beginObject()
-	o.objects("jobs", len(page.Jobs), func(i int) { o.jobFields(page.Jobs[i], now) })
-	if query.After == "" {
-		o.num("total", int64(page.Total))
-		o.num("troubled", int64(page.Troubled))
+	body := struct {
+		Jobs     []jobFields `json:"jobs"`
+		Total    *int        `json:"total,omitempty"`    // only on the first page
+		Troubled *int        `json:"troubled,omitempty"` // only on the first page
+		pageEnd
+	}{Jobs: make([]jobFields, len(page.Jobs)), pageEnd: pageEnd{Next: page.Next, Revision: page.Revision}}
+	for i, j := range page.Jobs {
+		body.Jobs[i] = newJobFields(j, now)
 	}
-	o.optStr("next", page.Next)
-	return c.ok(page.Revision)
+	if query.After == "" {
+		body.Total, body.Troubled = &page.Total, &page.Troubled
+	}
+	return c.sendJSON(body, page.Revision)
 }
 
-func (o *jsonWriter) jobFields(j *jobindex.Job, now time.Time) {
-	o.str("name", j.Name)
-	o.statusFields(j.Status())
-	o.optNum("expect_ms", j.Expect.Milliseconds())
-	o.optStr("failure", j.Failure(now))
-	o.flag("overdue", j.Overdue(now))
-	o.flag("troubled", j.Troubled(now))
-	o.flag("forget", j.Forget)
+// A jobFields is a job in a list.
+type jobFields struct {
+	Name string `json:"name"`
+	*job.Status
+	ExpectMS int64  `json:"expect_ms,omitempty"`
+	Failure  string `json:"failure,omitempty"`
+	Overdue  bool   `json:"overdue"`
+	Troubled bool   `json:"troubled"`
+	Forget   bool   `json:"forget"`
+}
+
+func newJobFields(j *jobindex.Job, now time.Time) jobFields {
+	return jobFields{
+		Name: j.Name, Status: j.Status(), ExpectMS: j.Expect.Milliseconds(),
+		Failure: j.Failure(now), Overdue: j.Overdue(now), Troubled: j.Troubled(now), Forget: j.Forget,
+	}
 }
 
 // kindJob is the kind of a job in the list of all names.

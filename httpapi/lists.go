@@ -13,6 +13,17 @@ import (
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
+// A listBody is a page of a list of names. Only one of its slices is not nil.
+type listBody[T any] struct {
+	Names          []T `json:"names,omitzero"`
+	Locks          []T `json:"locks,omitzero"`
+	Elections      []T `json:"elections,omitzero"`
+	Semaphores     []T `json:"semaphores,omitzero"`
+	Barriers       []T `json:"barriers,omitzero"`
+	DoubleBarriers []T `json:"double_barriers,omitzero"`
+	pageEnd
+}
+
 // listParams returns the parameters of a list of names. own are those that the route accepts in addition to prefix,
 // after, contains and the parameters of all lists.
 func (c *call) listParams(own ...string) (q url.Values, query lock.Query, consistency lock.Read, err error) {
@@ -51,15 +62,15 @@ func nameFilter(query *lock.Query) func(name string) bool {
 	}
 }
 
-// listKind returns the handler that lists the names of one kind, in the field key.
-func listKind(key string, kind lock.Kind) func(*call) error {
+// listKind returns the handler that lists the names of one kind.
+func listKind(kind lock.Kind) func(*call) error {
 	return func(c *call) error {
 		_, query, consistency, err := c.listParams("owner")
 		if err != nil {
 			return err
 		}
 		query.Kinds = []lock.Kind{kind}
-		return c.listUses(key, &query, consistency, (*jsonWriter).useFields)
+		return c.listUses(&query, consistency)
 	}
 }
 
@@ -72,7 +83,7 @@ func (c *call) listSemaphores() error {
 	query.Kinds, query.LongestWaits = []lock.Kind{lock.KindSemaphore}, q.Get("order") != ""
 	switch {
 	case !query.LongestWaits:
-		return c.listUses("semaphores", &query, consistency, (*jsonWriter).useFields)
+		return c.listUses(&query, consistency)
 	case lock.Order(q.Get("order")) != lock.LongestWait:
 		return badInput("order", fmt.Sprintf("%q is unknown", shorten(q.Get("order"))), "use waiting, or leave it out to sort by name")
 	case query.Owner != "":
@@ -84,16 +95,17 @@ func (c *call) listSemaphores() error {
 	if err != nil {
 		return err
 	}
-	o := c.beginObject()
-	o.objects("semaphores", len(page.Uses), func(i int) {
-		o.semaphoreFields(&page.Uses[i].Semaphore)
-		o.optContender("first_waiter", &page.Uses[i].Match)
+	type entry struct {
+		semaphoreFields
+		FirstWaiter *contenderBody `json:"first_waiter,omitempty"`
+	}
+	list := bodiesOf(page.Uses, func(u *lock.Use) entry {
+		return entry{newSemaphoreFields(&u.Semaphore), optionalContender(&u.Match, nil)}
 	})
-	o.optFlag("more", page.Next != "")
-	return c.ok(page.Revision)
+	return c.sendJSON(listBody[entry]{Semaphores: list, pageEnd: pageEnd{More: page.Next != "", Revision: page.Revision}}, page.Revision)
 }
 
-// listNames lists the names of all kinds. It includes jobs only on request, because older clients do not know that kind.
+// listNames lists the names of all kinds. It includes jobs only on request, because a client may not know that kind.
 func (c *call) listNames() error {
 	q, query, consistency, err := c.listParams("owner", "name", "include")
 	if err != nil {
@@ -113,14 +125,18 @@ func (c *call) listNames() error {
 			return err
 		}
 	}
-	now := time.Now()
-	return c.sendUses("names", &page, func(o *jsonWriter, u *lock.Use) {
+	now, ends := time.Now(), c.findReservationEndsOfUses(page.Uses)
+	names := bodiesOf(page.Uses, func(u *lock.Use) any {
+		found := searchFields{Kind: u.Kind, Match: optionalContender(&u.Match, ends)}
 		if u.Kind == kindJob {
-			o.jobFields(jobs[u.Name], now)
+			return struct {
+				jobFields
+				searchFields
+			}{newJobFields(jobs[u.Name], now), found}
 		}
-		o.useFields(u)
-		o.str("kind", string(u.Kind))
+		return newUseBody(u, u.Kind, found, ends)
 	})
+	return c.sendJSON(listBody[any]{Names: names, pageEnd: pageEnd{Next: page.Next, Revision: page.Revision}}, page.Revision)
 }
 
 // searchContext checks the parameter name, and returns the context for a search; see longReadContext.
@@ -149,46 +165,77 @@ func (c *call) searchUses(query *lock.Query, consistency lock.Read) (ctx context
 	return ctx, page, err
 }
 
-// listUses searches, and sends the result in the field key.
-func (c *call) listUses(key string, query *lock.Query, consistency lock.Read, fields func(*jsonWriter, *lock.Use)) error {
+// listUses searches, and sends the result as a list of the kind query.Kinds[0]. So a list of locks shows elections as locks.
+func (c *call) listUses(query *lock.Query, consistency lock.Read) error {
 	_, page, err := c.searchUses(query, consistency)
 	if err != nil {
 		return err
 	}
-	return c.sendUses(key, &page, fields)
-}
-
-// sendUses sends the result of a search in the field key.
-func (c *call) sendUses(key string, page *lock.SearchPage, fields func(*jsonWriter, *lock.Use)) error {
-	o := c.beginLocks(len(page.Uses), func(i int) *lock.Queue { return &page.Uses[i].Queue })
-	o.objects(key, len(page.Uses), func(i int) {
-		fields(o, &page.Uses[i])
-		o.optContender("match", &page.Uses[i].Match)
+	kind, ends := query.Kinds[0], c.findReservationEndsOfUses(page.Uses)
+	list := bodiesOf(page.Uses, func(u *lock.Use) any {
+		return newUseBody(u, kind, searchFields{Match: optionalContender(&u.Match, ends)}, ends)
 	})
-	o.optStr("next", page.Next)
-	return c.ok(page.Revision)
+	body := listBody[any]{pageEnd: pageEnd{Next: page.Next, Revision: page.Revision}}
+	switch kind {
+	case lock.KindLock:
+		body.Locks = list
+	case lock.KindElection:
+		body.Elections = list
+	case lock.KindSemaphore:
+		body.Semaphores = list
+	case lock.KindBarrier:
+		body.Barriers = list
+	case lock.KindDoubleBarrier:
+		body.DoubleBarriers = list
+	default:
+		body.Names = list
+	}
+	return c.sendJSON(body, page.Revision)
 }
 
-// useFields writes the entry of a list.
-func (o *jsonWriter) useFields(u *lock.Use) {
-	switch u.Kind {
+func (c *call) findReservationEndsOfUses(uses []lock.Use) reservationEnds {
+	return c.findReservationEnds(len(uses), func(i int) *lock.Queue { return &uses[i].Queue })
+}
+
+// A searchFields has the fields that end each entry in the result of a search.
+type searchFields struct {
+	Kind  lock.Kind      `json:"kind,omitempty"`  // only in the list of all names
+	Match *contenderBody `json:"match,omitempty"` // the first holder or waiter that matches the parameter owner
+}
+
+// newUseBody returns the entry of a list, with the fields of the given kind.
+func newUseBody(u *lock.Use, kind lock.Kind, found searchFields, ends reservationEnds) any {
+	switch kind {
 	case lock.KindLock:
-		o.lockFields(&u.Queue)
+		return struct {
+			lockFields
+			searchFields
+		}{newLockFields(&u.Queue, ends), found}
 	case lock.KindElection:
-		o.electionFields(&u.Queue)
+		return struct {
+			electionFields
+			searchFields
+		}{newElectionFields(&u.Queue, ends), found}
 	case lock.KindSemaphore:
-		o.semaphoreFields(&u.Semaphore)
+		return struct {
+			semaphoreFields
+			searchFields
+		}{newSemaphoreFields(&u.Semaphore), found}
 	case lock.KindBarrier:
-		o.str("name", u.Name)
-		o.str("state", barrierState(false))
-		o.optStr("owner", u.Owner)
-		o.optTime("since", u.Since)
+		return struct {
+			barrierFields
+			searchFields
+		}{barrierFields{Name: u.Name, State: barrierState(false), Owner: u.Owner, Since: timeText(u.Since)}, found}
 	case lock.KindDoubleBarrier:
-		o.str("name", u.Name)
-		o.str("state", barrierState(u.Open))
-		o.optNum("count", int64(u.Count))
-		o.num("total", int64(u.Participants))
+		return struct {
+			doubleBarrierFields
+			searchFields
+		}{doubleBarrierFields{Name: u.Name, State: barrierState(u.Open), Count: u.Count, Total: u.Participants}, found}
 	case lock.KindFence:
-		o.fenceFields(&lock.Fence{Name: u.Name, Token: u.Highest})
+		return struct {
+			Fence
+			searchFields
+		}{Fence{Name: u.Name, Highest: u.Highest}, found}
 	}
+	return found
 }

@@ -8,10 +8,90 @@ import (
 	"github.com/lockkeeper/lockkeeper/lock"
 )
 
-// beginLocks is beginObject for a response that describes n locks. If some are reserved, it asks the leader when their
-// reservations end. Without an answer, the response has no ends.
-func (c *call) beginLocks(n int, queue func(i int) *lock.Queue) *jsonWriter {
-	o := c.beginObject()
+// A holdBody is a holder or waiter as its own client sees it, with the ticket and the session's deadline.
+type holdBody struct {
+	Name    string     `json:"name"`
+	Session string     `json:"session,omitempty"`
+	Token   lock.Token `json:"token"`
+	State   lock.State `json:"state"`
+	Permits int        `json:"permits,omitempty"`
+	ttlFields
+	deadlineFields
+	Position int               `json:"position"`
+	Ticket   string            `json:"ticket,omitempty"`
+	Owner    string            `json:"owner,omitempty"`
+	Reason   string            `json:"reason,omitempty"`
+	Metadata map[string]string `json:"metadata,omitempty"`
+	Since    string            `json:"since,omitempty"`
+	Mode     lock.Mode         `json:"mode,omitempty"`
+	Count    int               `json:"count,omitempty"` // only for a reentrant hold that needs several releases
+	waitFields
+	OneShot  bool   `json:"one_shot,omitempty"` // the session closes with this hold
+	Repeated bool   `json:"repeated,omitempty"`
+	Value    string `json:"value,omitempty"`    // only in an election
+	Priority int64  `json:"priority,omitempty"` // only in an election
+	Revision int64  `json:"revision"`
+}
+
+func (c *call) newHoldBody(h *lock.Hold) holdBody {
+	body := holdBody{
+		Name: h.Name, Session: sessionText(h.Session), Token: h.Token, State: h.State, Permits: h.Permits,
+		ttlFields: c.newTTLFields(h.TTL), deadlineFields: c.newDeadlineFields(h.Deadline),
+		Position: h.Position, Ticket: h.Ticket, Owner: h.Owner, Reason: h.Reason, Metadata: h.Metadata,
+		Since: timeText(h.Since), Mode: h.Mode, waitFields: newWaitFields(&h.Contender),
+		OneShot: h.OneShot, Repeated: h.Repeated, Revision: h.Revision,
+	}
+	if h.Count > 1 {
+		body.Count = h.Count
+	}
+	return body
+}
+
+// A releaseBody is the result of a release.
+type releaseBody struct {
+	Name     string     `json:"name"`
+	Token    lock.Token `json:"token,omitempty"`
+	State    lock.State `json:"state"`
+	Count    int        `json:"count,omitempty"` // only for a reentrant hold that needs more releases
+	Repeated bool       `json:"repeated,omitempty"`
+	Revision int64      `json:"revision"`
+}
+
+func newReleaseBody(r *lock.ReleaseResult) releaseBody {
+	body := releaseBody{Name: r.Name, Token: r.Token, State: lock.Released, Repeated: r.Repeated, Revision: r.Revision}
+	if r.Count > 0 {
+		body.State, body.Count = lock.Held, r.Count
+	}
+	return body
+}
+
+// A waitFields has a waiter's position in the queue, and its expected wait. It is empty for a holder.
+type waitFields struct {
+	Ahead        int    `json:"ahead,omitempty"`
+	ExpectedWait string `json:"expected_wait,omitempty"`
+}
+
+func newWaitFields(c *lock.Contender) waitFields {
+	if c.State != lock.Waiting || c.Position == 0 {
+		return waitFields{}
+	}
+	return waitFields{Ahead: c.Position, ExpectedWait: expectedWaitText(c.ExpectedWait)}
+}
+
+// expectedWaitText returns an estimate such as "1m2s", or "" if there is none.
+func expectedWaitText(d time.Duration) string {
+	if d <= 0 {
+		return ""
+	}
+	return d.String()
+}
+
+// reservationEnds has the known ends of the reservations in a response, by session. It may be nil.
+type reservationEnds map[lease.ID]time.Time
+
+// findReservationEnds asks the leader when the reservations in n queues end, if there are any. Without an answer, the
+// response has no ends.
+func (c *call) findReservationEnds(n int, queue func(i int) *lock.Queue) reservationEnds {
 	var sessions []lease.ID
 	for i := range n {
 		contenders := queue(i).Contenders
@@ -22,128 +102,102 @@ func (c *call) beginLocks(n int, queue func(i int) *lock.Queue) *jsonWriter {
 		}
 	}
 	if len(sessions) == 0 {
-		return o
+		return nil
 	}
 	asked := time.Now()
 	found, _ := api.Liveness(c.r.Context(), c.api.service, sessions) // it has its own time limit
-	o.reservedUntil = make(map[lease.ID]time.Time, len(found))
+	ends := make(reservationEnds, len(found))
 	for id, l := range found {
-		o.reservedUntil[id] = asked.Add(l.ExpiresIn)
+		ends[id] = asked.Add(l.ExpiresIn)
 	}
-	return o
+	return ends
 }
 
-// holdFields writes a holder or waiter as its own client sees it, with the ticket and the
-// session's deadline.
-func (o *jsonWriter) holdFields(h *lock.Hold) {
-	o.str("name", h.Name)
-	o.optSession("session", h.Session)
-	o.num("token", int64(h.Token))
-	o.str("state", string(h.State))
-	o.optNum("permits", int64(h.Permits))
-	o.ttl(h.TTL)
-	o.deadline(h.Deadline)
-	o.num("position", int64(h.Position))
-	o.optStr("ticket", h.Ticket)
-	o.optStr("owner", h.Owner)
-	o.optStr("reason", h.Reason)
-	o.optMap("metadata", h.Metadata)
-	o.optTime("since", h.Since)
-	o.optStr("mode", string(h.Mode))
-	if h.Count > 1 { // a reentrant hold that needs several releases
-		o.num("count", int64(h.Count))
-	}
-	o.waitFields(&h.Contender)
-	o.optFlag("one_shot", h.OneShot) // the session closes with this hold
-	o.optFlag("repeated", h.Repeated)
+// A contenderBody is a holder or waiter as every client sees it.
+type contenderBody struct {
+	Token    lock.Token        `json:"token"`
+	Session  string            `json:"session,omitempty"`
+	State    lock.State        `json:"state,omitempty"`
+	Permits  int               `json:"permits,omitempty"`
+	Position int               `json:"position"`
+	Owner    string            `json:"owner,omitempty"`
+	Reason   string            `json:"reason,omitempty"`
+	Metadata map[string]string `json:"metadata,omitempty"`
+	protocolFields
+	Enqueued      string    `json:"enqueued,omitempty"`
+	Since         string    `json:"since,omitempty"`
+	Mode          lock.Mode `json:"mode,omitempty"`
+	DelayedUntil  string    `json:"rests_until,omitempty"`
+	Reservation   bool      `json:"reservation,omitempty"`
+	ReservedUntil string    `json:"reserved_until,omitempty"`
+	Znode         string    `json:"znode,omitempty"`
+	waitFields
+	Value    string `json:"value,omitempty"`
+	Priority int64  `json:"priority,omitempty"` // only in an election
 }
 
-func (o *jsonWriter) releaseFields(d *lock.ReleaseResult) {
-	o.str("name", d.Name)
-	o.optNum("token", int64(d.Token))
-	if d.Count > 0 { // a reentrant hold that needs more releases
-		o.str("state", string(lock.Held))
-		o.num("count", int64(d.Count))
-	} else {
-		o.str("state", string(lock.Released))
+func newContenderBody(c *lock.Contender, ends reservationEnds) *contenderBody {
+	body := &contenderBody{
+		Token: c.Token, Session: sessionText(c.Session), State: c.State, Permits: c.Permits, Position: c.Position,
+		Owner: c.Owner, Reason: c.Reason, Metadata: c.Metadata, protocolFields: newProtocolFields(c.Protocol),
+		Enqueued: timeText(c.Enqueued), Since: timeText(c.Since), Mode: c.Mode, DelayedUntil: timeText(c.DelayedUntil),
+		Reservation: c.Reservation, Znode: c.Znode, waitFields: newWaitFields(c),
 	}
-	o.optFlag("repeated", d.Repeated)
-}
-
-// contender writes a holder or waiter as every client sees it, as a JSON object.
-func (o *jsonWriter) contender(c *lock.Contender) {
-	o.open()
-	o.contenderFields(c)
-	if c.Session != 0 && c.Protocol != "zookeeper" { // a ZooKeeper client's value is any data, of up to a megabyte
-		o.optStr("value", c.Value)
-	}
-	o.close()
-}
-
-func (o *jsonWriter) optContender(name string, c *lock.Contender) {
-	if c.Token != 0 {
-		o.key(name)
-		o.contender(c)
-	}
-}
-
-func (o *jsonWriter) contenderFields(c *lock.Contender) {
-	o.num("token", int64(c.Token))
-	o.optSession("session", c.Session)
-	o.optStr("state", string(c.State))
-	o.optNum("permits", int64(c.Permits))
-	o.num("position", int64(c.Position))
-	o.optStr("owner", c.Owner)
-	o.optStr("reason", c.Reason)
-	o.optMap("metadata", c.Metadata)
-	o.protocol(c.Protocol)
-	o.optTime("enqueued", c.Enqueued)
-	o.optTime("since", c.Since)
-	o.optStr("mode", string(c.Mode))
-	o.optTime("rests_until", c.DelayedUntil)
 	if c.Reservation {
-		o.flag("reservation", true)
-		o.optTime("reserved_until", o.reservedUntil[c.Session])
+		body.ReservedUntil = timeText(ends[c.Session])
 	}
-	o.optStr("znode", c.Znode)
-	o.waitFields(c)
+	if c.Session != 0 && c.Protocol != "zookeeper" { // a ZooKeeper client's value is any data, of up to a megabyte
+		body.Value = c.Value
+	}
+	return body
 }
 
-// lockFields writes a lock's name, state and holders, the number of all holders and waiters, and that of the
-// waiters. It returns the waiters.
-func (o *jsonWriter) lockFields(q *lock.Queue) (waiters []lock.Contender) {
-	o.str("name", q.Name)
-	holders := min(q.Holding, len(q.Contenders)) // the response may list only some of them
-	if holders > 0 {
-		o.str("state", string(q.Contenders[0].State)) // "held", or "resting" during the lock-delay
-		o.key("holder")
-		o.contender(&q.Contenders[0])
-	} else {
-		o.str("state", "free")
+// optionalContender is newContenderBody for a contender that may be absent. It returns nil if c has no token.
+func optionalContender(c *lock.Contender, ends reservationEnds) *contenderBody {
+	if c.Token == 0 {
+		return nil
 	}
-	if holders > 1 { // several readers
-		o.contenders("holders", q.Contenders[:holders])
-	}
-	o.num("contenders", int64(q.Total))
-	o.num("waiting", int64(q.Total-q.Holding))
-	return q.Contenders[holders:]
+	return newContenderBody(c, ends)
 }
 
-func (o *jsonWriter) contenders(key string, list []lock.Contender) {
-	o.array(key, len(list), func(i int) { o.contender(&list[i]) })
+func newContenderBodies(list []lock.Contender, ends reservationEnds) []*contenderBody {
+	return bodiesOf(list, func(c *lock.Contender) *contenderBody { return newContenderBody(c, ends) })
 }
 
-// waitFields writes a waiter's position in the queue, and its expected wait. It writes nothing for a holder.
-func (o *jsonWriter) waitFields(c *lock.Contender) {
-	if c.State != lock.Waiting || c.Position == 0 {
-		return
-	}
-	o.num("ahead", int64(c.Position))
-	o.optExpectedWait(c.ExpectedWait)
+// A lockFields describes a lock without its waiters.
+type lockFields struct {
+	Name       string           `json:"name"`
+	State      lock.State       `json:"state"` // "free", "held", or "resting" during the lock-delay
+	Holder     *contenderBody   `json:"holder,omitempty"`
+	Holders    []*contenderBody `json:"holders,omitempty"` // only if several readers hold the lock
+	Contenders int              `json:"contenders"`        // the number of all holders and waiters
+	Waiting    int              `json:"waiting"`
 }
 
-func (o *jsonWriter) optExpectedWait(d time.Duration) {
-	if d > 0 {
-		o.duration("expected_wait", d)
+func newLockFields(q *lock.Queue, ends reservationEnds) lockFields {
+	fields := lockFields{Name: q.Name, State: "free", Contenders: q.Total, Waiting: q.Total - q.Holding}
+	holders := newContenderBodies(q.Contenders[:listedHolders(q)], ends)
+	if len(holders) > 0 {
+		fields.State, fields.Holder = holders[0].State, holders[0]
 	}
+	if len(holders) > 1 {
+		fields.Holders = holders
+	}
+	return fields
+}
+
+// listedHolders returns the number of holders in q.Contenders, which may have only some of them.
+func listedHolders(q *lock.Queue) int { return min(q.Holding, len(q.Contenders)) }
+
+// A semaphoreFields describes a semaphore without its holders and waiters.
+type semaphoreFields struct {
+	Name    string `json:"name"`
+	Limit   int    `json:"limit"`
+	InUse   int    `json:"in_use"`
+	Holding int    `json:"holding"`
+	Waiting int    `json:"waiting"`
+}
+
+func newSemaphoreFields(s *lock.Semaphore) semaphoreFields {
+	return semaphoreFields{Name: s.Name, Limit: s.Limit, InUse: s.InUse, Holding: s.Holding, Waiting: s.Waiting}
 }

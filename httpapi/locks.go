@@ -22,7 +22,7 @@ func (c *call) listLocks() error {
 		return c.listLongest(lock.Order(q.Get("order")), q.Get("include") == "all", &query, consistency)
 	case query.Contains != "" || query.Owner != "":
 		query.Kinds = []lock.Kind{lock.KindLock, lock.KindElection}
-		return c.listUses("locks", &query, consistency, func(o *jsonWriter, u *lock.Use) { o.lockFields(&u.Queue) })
+		return c.listUses(&query, consistency)
 	}
 	list, locksToRead := c.api.cfg.Locks.List, query.Limit
 	if query.MayRead != nil {
@@ -36,12 +36,9 @@ func (c *call) listLocks() error {
 	if err != nil {
 		return err
 	}
-	o := c.beginLocks(len(page.Locks), func(i int) *lock.Queue { return &page.Locks[i] })
-	o.objects("locks", len(page.Locks), func(i int) {
-		o.lockFields(&page.Locks[i])
-	})
-	o.optStr("next", page.Next)
-	return c.ok(page.Revision)
+	ends := c.findReservationEnds(len(page.Locks), func(i int) *lock.Queue { return &page.Locks[i] })
+	locks := bodiesOf(page.Locks, func(q *lock.Queue) lockFields { return newLockFields(q, ends) })
+	return c.sendJSON(listBody[lockFields]{Locks: locks, pageEnd: pageEnd{Next: page.Next, Revision: page.Revision}}, page.Revision)
 }
 
 // listLongest sends the locks with the longest waits, holds or queues. all includes elections and applications' holds.
@@ -71,13 +68,16 @@ func (c *call) listLongest(order lock.Order, all bool, query *lock.Query, consis
 	if err != nil {
 		return err
 	}
-	o := c.beginLocks(len(list), func(i int) *lock.Queue { return &list[i].Queue })
-	o.objects("locks", min(len(list), query.Limit), func(i int) {
-		o.lockFields(&list[i].Queue)
-		o.optContender("first_waiter", &list[i].FirstWaiter)
-	})
-	o.optFlag("more", len(list) > query.Limit)
-	return c.ok(revision)
+	type entry struct {
+		lockFields
+		FirstWaiter *contenderBody `json:"first_waiter,omitempty"`
+	}
+	ends := c.findReservationEnds(len(list), func(i int) *lock.Queue { return &list[i].Queue })
+	locks := make([]entry, min(len(list), query.Limit))
+	for i := range locks {
+		locks[i] = entry{newLockFields(&list[i].Queue, ends), optionalContender(&list[i].FirstWaiter, ends)}
+	}
+	return c.sendJSON(listBody[entry]{Locks: locks, pageEnd: pageEnd{More: len(list) > query.Limit, Revision: revision}}, revision)
 }
 
 // scanSize is the number of locks that listReadable reads at a time.
@@ -115,8 +115,7 @@ func (c *call) listReadable(ctx context.Context, prefix, after string, limit int
 // sendHold sends the state of a holder (status 200) or a waiter (status 202).
 func (c *call) sendHold(h lock.Hold) error {
 	c.sentToken = h.Token
-	c.beginObject().holdFields(&h)
-	return c.reply(holdStatus(h.State), h.Revision)
+	return c.reply(holdStatus(h.State), c.newHoldBody(&h), h.Revision)
 }
 
 func holdStatus(s lock.State) int {
@@ -128,53 +127,46 @@ func holdStatus(s lock.State) int {
 
 func (c *call) sendReleased(d lock.ReleaseResult) error {
 	c.sentToken = d.Token
-	c.beginObject().releaseFields(&d)
-	return c.ok(d.Revision)
+	return c.sendJSON(newReleaseBody(&d), d.Revision)
 }
 
 func (c *call) sendHolds(holds []lock.Hold) error {
-	o, revision := c.beginObject(), int64(0)
-	o.objects("holds", len(holds), func(i int) {
-		h := &holds[i]
-		o.holdFields(h)
-		o.num("revision", h.Revision)
-		revision = max(revision, h.Revision)
-	})
-	return c.ok(revision)
+	var revision int64
+	for i := range holds {
+		revision = max(revision, holds[i].Revision)
+	}
+	return c.sendJSON(struct {
+		Holds    []holdBody `json:"holds"`
+		Revision int64      `json:"revision"`
+	}{bodiesOf(holds, c.newHoldBody), revision}, revision)
 }
 
 func (c *call) sendAllReleased(results []lock.ReleaseResult) error {
-	o, revision := c.beginObject(), int64(0)
-	o.objects("released", len(results), func(i int) {
-		result := &results[i]
-		o.releaseFields(result)
-		o.num("revision", result.Revision)
-		revision = max(revision, result.Revision)
-	})
-	return c.ok(revision)
+	var revision int64
+	for i := range results {
+		revision = max(revision, results[i].Revision)
+	}
+	return c.sendJSON(struct {
+		Released []releaseBody `json:"released"`
+		Revision int64         `json:"revision"`
+	}{bodiesOf(results, newReleaseBody), revision}, revision)
 }
 
 func (c *call) sendSemaphore(s lock.Semaphore) error {
-	o := c.beginObject()
-	o.semaphoreFields(&s)
-	o.contenders("holders", s.Holders)
-	o.contenders("waiters", s.Waiters)
-	return c.ok(s.Revision)
-}
-
-func (o *jsonWriter) semaphoreFields(s *lock.Semaphore) {
-	o.str("name", s.Name)
-	o.num("limit", int64(s.Limit))
-	o.num("in_use", int64(s.InUse))
-	o.num("holding", int64(s.Holding))
-	o.num("waiting", int64(s.Waiting))
+	return c.sendJSON(struct {
+		semaphoreFields
+		Holders  []*contenderBody `json:"holders"`
+		Waiters  []*contenderBody `json:"waiters"`
+		Revision int64            `json:"revision"`
+	}{newSemaphoreFields(&s), newContenderBodies(s.Holders, nil), newContenderBodies(s.Waiters, nil), s.Revision}, s.Revision)
 }
 
 func (c *call) sendLimit(set lock.LimitSet) error {
-	o := c.beginObject()
-	o.str("name", set.Name)
-	o.num("limit", int64(set.Limit))
-	return c.ok(set.Revision)
+	return c.sendJSON(struct {
+		Name     string `json:"name"`
+		Limit    int    `json:"limit"`
+		Revision int64  `json:"revision"`
+	}{set.Name, set.Limit, set.Revision}, set.Revision)
 }
 
 // await waits until the ticket's waiter holds the lock, for at most the request's wait. If the waiter does not

@@ -80,7 +80,6 @@ func (c *call) logOut() error {
 		return err
 	}
 	c.setLogin("", -1)
-	o := c.beginObject()
-	o.str("state", "logged_out")
-	return c.ok(c.api.cfg.Revision())
+	revision := c.api.cfg.Revision()
+	return c.sendJSON(stateBody{State: "logged_out", Revision: revision}, revision)
 }

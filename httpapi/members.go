@@ -2,10 +2,7 @@ package httpapi
 
 import (
 	"context"
-	"encoding/json"
-	"net/http"
 
-	"github.com/lockkeeper/lockkeeper/internal/safejson"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
 
@@ -82,15 +79,4 @@ func (c *call) sendMembers(do func(context.Context, Members) (Membership, error)
 		list.Members = []Member{}
 	}
 	return c.sendJSON(list, list.Revision)
-}
-
-// sendJSON sends v, encoded by encoding/json. Frequent responses use the faster jsonWriter.
-func (c *call) sendJSON(v any, revision int64) error {
-	text, err := json.Marshal(v)
-	if err != nil {
-		return err
-	}
-	c.out.b = append(c.out.b[:0], safejson.Escape(text)...)
-	c.send(http.StatusOK, jsonType, revision)
-	return nil
 }

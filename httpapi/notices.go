@@ -19,10 +19,12 @@ func (c *call) listNotices() error {
 	if !c.mayRead(access.AllNames) {
 		list, omitted = slices.DeleteFunc(list, func(n notice.Notice) bool { return !c.mayReadNotice(&n) }), 0
 	}
-	o := c.beginObject()
-	o.objects("notices", len(list), func(i int) { o.noticeFields(&list[i]) })
-	o.optNum("omitted", int64(omitted))
-	return c.ok(c.api.cfg.Revision())
+	revision := c.api.cfg.Revision()
+	return c.sendJSON(struct {
+		Notices  []notice.Notice `json:"notices"`
+		Omitted  int             `json:"omitted,omitempty"`
+		Revision int64           `json:"revision"`
+	}{bodiesOf(list, noticeForClients), omitted, revision}, revision)
 }
 
 // mayReadNotice reports whether a client that may not read all names may read a notice: one about a member or about its
@@ -37,18 +39,12 @@ func (c *call) mayReadNotice(n *notice.Notice) bool {
 	return !slices.ContainsFunc(n.Names, func(name string) bool { return !c.mayRead(name) })
 }
 
-func (o *jsonWriter) noticeFields(n *notice.Notice) {
-	o.str("kind", string(n.Kind))
-	o.str("member", n.Member)
-	o.optTime("since", n.Since)
-	o.optTime("ended", n.Ended)
-	o.optStr("session", n.Session)
-	o.optStr("owner", n.Owner)
-	o.optStr("account", n.Account)
-	if n.Kind != notice.AccountShare { // its name is no lock's, and only decides who may read it
-		o.optStrings("names", n.Names)
+// noticeForClients returns a copy of n as clients see it.
+func noticeForClients(n *notice.Notice) notice.Notice {
+	shown := *n
+	shown.Since, shown.Ended = n.Since.UTC(), n.Ended.UTC()
+	if n.Kind == notice.AccountShare { // its name is no lock's, and only decides who may read it
+		shown.Names = nil
 	}
-	o.optStr("cause", string(n.Cause))
-	o.str("text", n.Text)
-	o.str("fix", n.Fix)
+	return shown
 }

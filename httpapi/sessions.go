@@ -1,8 +1,6 @@
 package httpapi
 
 import (
-	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/lockkeeper/lockkeeper/api"
@@ -37,10 +35,11 @@ func (c *call) keepSessionAlive() error {
 }
 
 func (c *call) sendSession(result lease.KeepAliveResult) error {
-	o := c.beginObject()
-	o.sessionFields(&result.Session)
-	o.deadline(result.Deadline)
-	return c.ok(result.Revision)
+	return c.sendJSON(struct {
+		sessionFields
+		deadlineFields
+		Revision int64 `json:"revision"`
+	}{c.newSessionFields(&result.Session), c.newDeadlineFields(result.Deadline), result.Revision}, result.Revision)
 }
 
 func (c *call) getSession() error {
@@ -61,10 +60,11 @@ func (c *call) getSession() error {
 		return err
 	}
 	found, unknown := api.Liveness(ctx, c.api.service, []lease.ID{id})
-	o := c.beginObject()
-	o.sessionFields(&s)
-	o.livenessFields(&s, found, unknown)
-	return c.ok(revision)
+	return c.sendJSON(struct {
+		sessionFields
+		livenessFields
+		Revision int64 `json:"revision"`
+	}{c.newSessionFields(&s), newLivenessFields(&s, found, unknown), revision}, revision)
 }
 
 // getSessionHolds sends the locks and permits that a session holds or waits for, except those whose names the client may
@@ -92,26 +92,29 @@ func (c *call) getSessionHolds() error {
 		return err
 	}
 	names, list, total := c.api.cfg.Locks.SessionHolds(id, limit)
-	readable := 0
-	for i, name := range names {
-		if c.mayRead(name) {
-			names[readable], list[readable] = name, list[i]
-			readable++
-		}
+	type entry struct {
+		Name string    `json:"name"`
+		Kind lock.Kind `json:"kind"`
+		*contenderBody
 	}
-	o := c.beginObject()
-	o.optSession("session", id)
-	o.objects("holds", readable, func(i int) {
-		o.str("name", names[i])
-		if list[i].Permits > 0 {
-			o.str("kind", "semaphore")
-		} else {
-			o.str("kind", "lock")
+	holds := make([]entry, 0, len(names))
+	for i, name := range names {
+		if !c.mayRead(name) {
+			continue
 		}
-		o.contenderFields(&list[i])
-	})
-	o.num("total", int64(total-len(names)+readable))
-	return c.ok(revision)
+		hold := entry{Name: name, Kind: lock.KindLock, contenderBody: newContenderBody(&list[i], nil)}
+		hold.Value = "" // this list has no values
+		if hold.Permits > 0 {
+			hold.Kind = lock.KindSemaphore
+		}
+		holds = append(holds, hold)
+	}
+	return c.sendJSON(struct {
+		Session  string  `json:"session,omitempty"`
+		Holds    []entry `json:"holds"`
+		Total    int     `json:"total"`
+		Revision int64   `json:"revision"`
+	}{sessionText(id), holds, total - len(names) + len(holds), revision}, revision)
 }
 
 func (c *call) listSessions() error {
@@ -137,13 +140,17 @@ func (c *call) listSessions() error {
 		ids[i] = page[i].ID
 	}
 	found, unknown := api.Liveness(ctx, c.api.service, ids)
-	o := c.beginObject()
-	o.objects("sessions", len(page), func(i int) {
-		o.sessionFields(&page[i])
-		o.livenessFields(&page[i], found, unknown)
+	type entry struct {
+		sessionFields
+		livenessFields
+	}
+	sessions := bodiesOf(page, func(s *lease.Session) entry {
+		return entry{c.newSessionFields(s), newLivenessFields(s, found, unknown)}
 	})
-	o.optSession("next", next)
-	return c.ok(revision)
+	return c.sendJSON(struct {
+		Sessions []entry `json:"sessions"`
+		pageEnd
+	}{sessions, pageEnd{Next: sessionText(next), Revision: revision}}, revision)
 }
 
 func (c *call) closeSession() error {
@@ -171,49 +178,8 @@ func (c *call) closeSession() error {
 	if err != nil {
 		return err
 	}
-	o := c.beginObject()
-	o.optSession("session", id)
-	o.str("state", "closed")
-	return c.ok(revision)
+	return c.sendJSON(stateBody{Session: sessionText(id), State: "closed", Revision: revision}, revision)
 }
 
 // noFields returns an error if the request has any fields, in its query or body.
 func (c *call) noFields() error { return c.readInput(0) }
-
-func (o *jsonWriter) sessionFields(s *lease.Session) {
-	o.optSession("session", s.ID)
-	o.ttl(s.TTL)
-	o.optMap("labels", s.Labels)
-	o.optFlag("one_shot", s.OneShot)
-	o.optStr("account", s.Account)
-	o.optTime("opened", s.Opened)
-	if s.Owner.Generation != 0 { // the session is attached to a connection
-		o.num("generation", s.Owner.Generation)
-		o.str("member", fmt.Sprintf("%016x", s.Owner.Member))
-	}
-}
-
-// livenessFields writes where a session's client runs, and whether it is alive. found and unknown are the results of
-// [api.Liveness].
-func (o *jsonWriter) livenessFields(s *lease.Session, found map[lease.ID]lease.Liveness, unknown error) {
-	o.optStr("protocol", s.Protocol)
-	o.optStr("address", s.Origin.Address)
-	o.optStr("client", s.Origin.Client)
-	l, ok := found[s.ID]
-	switch {
-	case errors.Is(unknown, api.ErrNotServed):
-		return
-	case unknown != nil:
-		o.str("keepalive_unknown", unknown.Error())
-		return
-	case !ok:
-		o.str("keepalive_unknown", "the leader does not have this session: it has just opened or ended")
-		return
-	case l.Inherited:
-		o.str("keepalive_unknown", "the leader has received no keepalive since it took over")
-		o.num("silent_ms", l.Silent.Milliseconds())
-	default:
-		o.num("keepalive_age_ms", l.Silent.Milliseconds())
-	}
-	o.num("expires_in_ms", l.ExpiresIn.Milliseconds())
-}

@@ -32,8 +32,7 @@ func (c *call) snapshot() error {
 	}
 	revision := c.api.cfg.Revision()
 	if c.r.Method == http.MethodHead {
-		c.out.reset()
-		c.send(http.StatusOK, bytesType, revision)
+		c.sendBytes(http.StatusOK, bytesType, revision, nil)
 		return nil
 	}
 	c.clearDeadlines()
@@ -65,8 +64,7 @@ func (w *snapshotWriter) Write(p []byte) (int, error) {
 	c := w.call
 	if c.sentStatus == 0 {
 		w.stopWaiting()
-		c.out.reset()
-		c.send(http.StatusOK, bytesType, w.revision)
+		c.sendBytes(http.StatusOK, bytesType, w.revision, nil)
 	}
 	_ = c.controller().SetWriteDeadline(time.Now().Add(c.api.limits.WriteTimeout))
 	return c.w.Write(p)

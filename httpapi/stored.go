@@ -38,7 +38,10 @@ func (c *call) listStored() error {
 	if err != nil {
 		return err
 	}
-	return c.sendStored("stored", &page)
+	return c.sendJSON(struct {
+		Stored []storedBody `json:"stored"`
+		pageEnd
+	}{bodiesOf(page.Entries, newStoredBody), pageEnd{Next: page.Next, Revision: page.Revision}}, page.Revision)
 }
 
 func (c *call) deleteStored() error {
@@ -81,20 +84,21 @@ func (c *call) prune() error {
 	if err != nil {
 		return err
 	}
-	return c.sendStored("prune", &page)
+	return c.sendJSON(struct {
+		Prune []storedBody `json:"prune"`
+		pageEnd
+	}{bodiesOf(page.Entries, newStoredBody), pageEnd{Next: page.Next, Revision: page.Revision}}, page.Revision)
 }
 
-func (c *call) sendStored(key string, page *stored.Page) error {
-	o := c.beginObject()
-	o.objects(key, len(page.Entries), func(i int) {
-		e := &page.Entries[i]
-		o.str("name", e.Name)
-		o.str("kind", e.Kind)
-		o.optNum("bytes", int64(e.Bytes))
-		o.optNum("children", int64(e.Children))
-		o.optTime("modified", e.Modified)
-		o.optFlag("in_use", e.InUse)
-	})
-	o.optStr("next", page.Next)
-	return c.ok(page.Revision)
+type storedBody struct {
+	Name     string `json:"name"`
+	Kind     string `json:"kind"`
+	Bytes    int    `json:"bytes,omitempty"`
+	Children int    `json:"children,omitempty"`
+	Modified string `json:"modified,omitempty"`
+	InUse    bool   `json:"in_use,omitempty"`
+}
+
+func newStoredBody(e *stored.Entry) storedBody {
+	return storedBody{Name: e.Name, Kind: e.Kind, Bytes: e.Bytes, Children: e.Children, Modified: timeText(e.Modified), InUse: e.InUse}
 }
