@@ -5,14 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"mime"
 	"net/http"
 	"os"
 	"regexp"
 	"strings"
 	"time"
-	"unicode/utf8"
 )
 
 // readBody reads the request's body into c.body. If the body is too large, readBody stops reading and the
@@ -30,26 +28,18 @@ func (c *call) readBody() error {
 		c.w.Header().Set("Connection", "close")
 		return bodyTooLarge(limit, flag)
 	}
-	for {
-		if len(c.body) == cap(c.body) {
-			c.body = append(c.body, make([]byte, max(512, len(c.body)))...)[:len(c.body)]
-		}
-		n, err := c.r.Body.Read(c.body[len(c.body):min(cap(c.body), limit+1)])
-		c.body = c.body[:len(c.body)+n]
-		if len(c.body) > limit {
-			c.w.Header().Set("Connection", "close")
+	buffer := bytes.NewBuffer(c.body)
+	_, err := buffer.ReadFrom(http.MaxBytesReader(c.w, c.r.Body, int64(limit)))
+	c.body = buffer.Bytes()
+	if err != nil {
+		c.w.Header().Set("Connection", "close")
+		if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
 			return bodyTooLarge(limit, flag)
 		}
-		if err == io.EOF {
-			break
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			return errBodyTimeout
 		}
-		if err != nil {
-			c.w.Header().Set("Connection", "close")
-			if errors.Is(err, os.ErrDeadlineExceeded) {
-				return errBodyTimeout
-			}
-			return badInput("body", "is incomplete", "send as many bytes as the header announces")
-		}
+		return badInput("body", "is incomplete", "send as many bytes as the header announces")
 	}
 	// net/http cancels a request ReadTimeout after the start of its header, even if the whole body has arrived
 	// and the handler is running. The handler may need RequestTimeout from now on. If less time may remain,
@@ -82,6 +72,8 @@ func checkMediaType(header string) error {
 	}
 	return fmt.Errorf("%w: send Content-Type: application/json, not %s", errMediaType, shorten(header))
 }
+
+const jsonSpace = " \t\r\n"
 
 // isEmptyBody reports whether a body is absent, or is one that axios and PHP send instead of none: {}, [] or null.
 func isEmptyBody(body []byte) bool {
@@ -117,70 +109,20 @@ func eachField(body []byte, set func(key string, raw []byte) error) error {
 		reason := json.Unmarshal(body, new(json.RawMessage)) // json.Valid gives none
 		return badInput("body", fmt.Sprintf("is not JSON: %v", reason), "send one JSON object")
 	}
-	rest := bytes.TrimLeft(body, jsonSpace)
-	if rest[0] != '{' {
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	if first, _ := decoder.Token(); first != json.Delim('{') {
 		return badInput("body", "is not a JSON object", `send an object such as {"ttl": "30s"}`)
 	}
-	// The JSON is valid, so from here on only the end of each name and value must be found.
-	rest = bytes.TrimLeft(rest[1:], jsonSpace)
-	for rest[0] != '}' {
-		end := valueEnd(rest)
-		key := jsonString(rest[:end])
-		rest = bytes.TrimLeft(rest[end:], jsonSpace)
-		rest = bytes.TrimLeft(rest[1:], jsonSpace) // the colon
-		end = valueEnd(rest)
-		if err := set(key, rest[:end]); err != nil {
+	for decoder.More() { // the object is valid, so the decoder cannot fail
+		token, _ := decoder.Token()
+		key, _ := token.(string)
+		var raw json.RawMessage
+		_ = decoder.Decode(&raw)
+		if err := set(key, raw); err != nil {
 			return err
-		}
-		rest = bytes.TrimLeft(rest[end:], jsonSpace)
-		if rest[0] == ',' {
-			rest = bytes.TrimLeft(rest[1:], jsonSpace)
 		}
 	}
 	return nil
-}
-
-const jsonSpace = " \t\r\n"
-
-// valueEnd returns the length of the JSON value at the beginning of b. b must begin with a valid value.
-func valueEnd(b []byte) int {
-	depth := 0
-	for i := 0; i < len(b); i++ {
-		switch b[i] {
-		case '"':
-			for i++; b[i] != '"'; i++ {
-				if b[i] == '\\' {
-					i++
-				}
-			}
-			if depth == 0 {
-				return i + 1
-			}
-		case '{', '[':
-			depth++
-		case '}', ']':
-			if depth == 0 {
-				return i // the end of the enclosing object or array ends a number or literal
-			}
-			if depth--; depth == 0 {
-				return i + 1
-			}
-		case ',', ' ', '\t', '\r', '\n':
-			if depth == 0 {
-				return i
-			}
-		}
-	}
-	return len(b)
-}
-
-// jsonString decodes a JSON string, which must be valid.
-func jsonString(raw []byte) (text string) {
-	if inner := raw[1 : len(raw)-1]; bytes.IndexByte(inner, '\\') < 0 && utf8.Valid(inner) {
-		return string(inner)
-	}
-	_ = json.Unmarshal(raw, &text)
-	return text
 }
 
 func bodyTooLarge(limit int, flag string) error {
