@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+	"github.com/lockkeeper/lockkeeper/lease"
 )
 
 func TestEmptyJSONIsNoBody(t *testing.T) {
@@ -26,25 +26,19 @@ func TestEmptyJSONIsNoBody(t *testing.T) {
 	}
 }
 
-// An older sidecar forwards these requests without its session, and would not renew their locks.
-func TestEmptyJSONOfASidecarOpensNoSession(t *testing.T) {
+func TestEmptyJSONOpensASessionWithTheDefaultTTL(t *testing.T) {
 	a, _ := newMemberAPI(t)
 	for _, tt := range []struct{ path, body string }{
 		{"locks/a/acquire?wait=1s", "{}"},
-		{"locks/a/acquire", "null"},
-		{"locks/a/enqueue", "[]"},
+		{"locks/b/acquire", "null"},
+		{"locks/c/enqueue", "[]"},
 		{"elections/e/campaign", "null"},
 		{"semaphores/s/acquire?limit=1", "[]"},
-		{"double-barriers/b/enter?count=1", "{}"},
+		{"double-barriers/d/enter?count=1", "{}"},
 	} {
-		for _, agent := range []string{memberhttp.SidecarAgent + "0000000000000007", "Go-http-client/1.1", "a proxy", ""} {
-			answer := do(t, a, http.MethodPost, "/v1/"+tt.path, tt.body, "User-Agent", agent)
-			wantProblem(t, answer, http.StatusBadRequest, "bad_request")
-		}
+		want := map[string]any{"one_shot": true, "ttl": lease.DefaultTTL.String()}
+		wantFields(t, do(t, a, http.MethodPost, "/v1/"+tt.path, tt.body), http.StatusOK, want)
 	}
-	// No sidecar sends this acquire, and the release opens no session.
-	hold := wantFields(t, do(t, a, http.MethodPost, "/v1/locks/a/acquire", "{}"), http.StatusOK, nil)
-	wantFields(t, do(t, a, http.MethodPost, "/v1/locks/a/release"+holdQuery(hold), "{}"), http.StatusOK, nil)
 }
 
 func TestNullMeansAbsentInFieldsThatOnlyDescribe(t *testing.T) {

@@ -36,7 +36,6 @@ func main() {
 		must(locks.KeepLock(ctx, name).KeepLockRequest(lockkeeper.KeepLockRequest{Session: &hold.Session, Token: &hold.Token}).Execute()),
 		must(locks.Release(ctx, name).ReleaseRequest(lockkeeper.ReleaseRequest{Session: &hold.Session, Token: &hold.Token}).Execute()))
 
-	// Without a body, this client sends "null", and a member then requires a session or a ttl.
 	session := must(client.SessionsAPI.OpenSession(ctx).Ttl("1m").Execute()).Session
 	other := must(client.SessionsAPI.OpenSession(ctx).Ttl("1m").Execute()).Session
 	hold = must(locks.Acquire(ctx, name).Session(session).Owner("ann").Execute())
