@@ -27,8 +27,8 @@ type lockRef struct {
 type blockedActor struct {
 	Session  string   `json:"session"`
 	Owner    string   `json:"owner"`
-	Protocol string   `json:"door"`  // rest, stream or zookeeper; "door" is the old word for protocol
-	Holds    *lockRef `json:"holds"` // what blocks the previous actor
+	Protocol string   `json:"protocol"` // rest, stream or zookeeper
+	Holds    *lockRef `json:"holds"`    // what blocks the previous actor
 	Waits    *lockRef `json:"waits"`
 }
 

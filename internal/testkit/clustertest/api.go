@@ -90,7 +90,7 @@ type QueueEntry struct {
 	State    string `json:"state"`
 	Position int    `json:"position"`
 	Owner    string `json:"owner"`
-	Protocol string `json:"door"` // "rest", "stream" or "zookeeper"
+	Protocol string `json:"protocol"` // "rest", "stream" or "zookeeper"
 	Znode    string `json:"znode"`
 }
 
