@@ -14,21 +14,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
+	"github.com/lockkeeper/lockkeeper/httpapi"
 )
-
-// A fenceView is a fence in a response.
-type fenceView struct {
-	Name     string `json:"name"`
-	Highest  int64  `json:"highest"`            // token; 0: there is no such fence
-	Revision int64  `json:"revision,omitempty"` // not in a list
-}
-
-// A fencePage is a response of GET /v1/fences.
-type fencePage struct {
-	Fences   []fenceView `json:"fences"`
-	Next     string      `json:"next,omitempty"` // name after which the next page begins; empty: this is the last
-	Revision int64       `json:"revision"`
-}
 
 func newFence(a *app) *cobra.Command {
 	cmd := &cobra.Command{
@@ -84,17 +71,19 @@ func newFenceList(a *app) *cobra.Command {
 }
 
 // listFences reads up to limit fences, page by page.
-func listFences(ctx context.Context, c *restclient.Client, timeout time.Duration, prefix, contains string, limit int) (fencePage, error) {
-	all := fencePage{Fences: []fenceView{}}
+func listFences(
+	ctx context.Context, c *restclient.Client, timeout time.Duration, prefix, contains string, limit int,
+) (httpapi.FencePage, error) {
+	all := httpapi.FencePage{Fences: []httpapi.Fence{}}
 	for {
 		query := pageQuery(prefix, all.Next, min(limit-len(all.Fences), pageSize))
 		setIfGiven(query, "contains", contains)
 		query.Set("consistency", "linearizable")
-		var page fencePage
+		var page httpapi.FencePage
 		if err := getPage(ctx, c, timeout, "/v1/fences", query, &page); err != nil {
-			return fencePage{}, err
+			return httpapi.FencePage{}, err
 		}
-		all = fencePage{Fences: append(all.Fences, page.Fences...), Next: page.Next, Revision: page.Revision}
+		all = httpapi.FencePage{Fences: append(all.Fences, page.Fences...), Next: page.Next, Revision: page.Revision}
 		if all.Next == "" || len(all.Fences) >= limit {
 			return all, nil
 		}
@@ -120,7 +109,7 @@ func newFenceDelete(a *app) *cobra.Command {
 			}
 			query.Set("token", strconv.FormatInt(token, 10))
 		}
-		var f fenceView
+		var f httpapi.Fence
 		if err := c.Do(ctx, http.MethodDelete, restclient.RoutePath("fences", lockName(args[0]), ""), query, nil, &f); err != nil {
 			return err
 		}
