@@ -15,8 +15,6 @@ var conditionPattern = regexp.MustCompile(
 
 // checkIgnoredBody is for routes that read only the query q. It rejects a body with one of the route's conditions, unless q
 // has that condition too. Other bodies pass, because programs rely on that.
-//
-// It does not apply the condition, because members up to 0.5.0 would ignore it in the same request.
 func (c *call) checkIgnoredBody(q url.Values, conditions ...string) error {
 	for _, found := range conditionPattern.FindAllSubmatch(c.body, -1) {
 		name, value := strings.ToLower(string(found[1])), string(found[2])

@@ -18,14 +18,13 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
-	"github.com/lockkeeper/lockkeeper/internal/shell"
 )
 
 // An account is the body of the requests and responses at /v1/accounts.
 type account struct {
 	Account string          `json:"account,omitempty"`
 	Secrets []accountSecret `json:"secrets,omitempty"`
-	Version int64           `json:"version,omitempty"` // 0: the member has an earlier version
+	Version int64           `json:"version,omitempty"`
 	Secret  string          `json:"secret,omitempty"`
 	Warning string          `json:"warning,omitempty"`
 	accountFields
@@ -95,30 +94,12 @@ func newAccountCreate(a *app) *cobra.Command {
 }
 
 func createAccount(ctx context.Context, a *app, c *restclient.Client, name string, f accountFields, withSecret bool) error {
-	exists := &exit.UsageError{Err: fmt.Errorf("the account %s exists already; change it with 'lockkeeper account set', or get a new secret with 'lockkeeper account rotate'", terminal.Printable(name))}
-	err := c.Do(ctx, http.MethodGet, accountPath(name), nil, nil, &account{}) // members of earlier versions ignore If-None-Match
-	if err == nil {
-		return exists
-	}
-	if problemOf(err).Code != "no_account" {
-		return err
-	}
 	f.NewSecret = withSecret
-	err = putAccount(ctx, a, c.WithHeader("If-None-Match", "*"), name, &f)
-	switch problem := problemOf(err); {
-	case problem.Code == "bad_version":
-		return exists
-	case problem.Field != "new_secret":
-		return err
+	err := putAccount(ctx, a, c.WithHeader("If-None-Match", "*"), name, &f)
+	if problemOf(err).Code == "bad_version" {
+		return &exit.UsageError{Err: fmt.Errorf("the account %s exists already; change it with 'lockkeeper account set', or get a new secret with 'lockkeeper account rotate'", terminal.Printable(name))}
 	}
-	f.NewSecret = false // a member of an earlier version needs two requests
-	if err := putAccount(ctx, a, c, name, &f); err != nil {
-		return err
-	}
-	if err := addSecret(ctx, a, c, name, map[string]any{}); err != nil {
-		return fmt.Errorf("%w; the account exists now: get a secret with %s", err, shell.Lockkeeper("account rotate", name))
-	}
-	return nil
+	return err
 }
 
 // problemOf returns the problem with which a member has rejected a request, or an empty one.
@@ -220,10 +201,7 @@ func newAccountSet(a *app) *cobra.Command {
 					change()
 				}
 			}
-			version := "*"
-			if current.Version != 0 {
-				version = fmt.Sprintf(`"%d"`, current.Version)
-			}
+			version := fmt.Sprintf(`"%d"`, current.Version)
 			if err := putAccount(ctx, a, c.WithHeader("If-Match", version), args[0], &changed); problemOf(err).Code != "bad_version" {
 				return err
 			} // else another client has changed the account: apply the flags to the result

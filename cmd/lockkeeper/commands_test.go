@@ -34,7 +34,7 @@ func command(t *testing.T, endpoint string, args ...string) (stdout string, err 
 // held is a response with a lock's holder and one of its two waiters.
 const held = `{"name":"orders/42","state":"held","holder":{"token":4294967299,"session":"00000000000000a1","position":0,
 "owner":"host-7","reason":"nightly","metadata":{"pid":"7"},"protocol":"rest","enqueued":"2026-01-02T03:04:05Z","since":"2026-01-02T03:04:05Z"},
-"contenders":3,"waiters":[{"token":4294967300,"session":"00000000000000a2","position":1,"protocol":"zookeeper","enqueued":"2026-01-02T03:04:06Z"}],"revision":9}`
+"contenders":3,"waiting":2,"waiters":[{"token":4294967300,"session":"00000000000000a2","position":1,"protocol":"zookeeper","enqueued":"2026-01-02T03:04:06Z"}],"revision":9}`
 
 func TestInspectPrintsHolderAndWaiters(t *testing.T) {
 	endpoint, _ := fakemember.Start(t, fakemember.Answer(held))
@@ -57,7 +57,7 @@ func TestInspectPrintsHolderAndWaiters(t *testing.T) {
 func TestInspectPrintsAllReaders(t *testing.T) {
 	endpoint, _ := fakemember.Start(t, fakemember.Answer(`{"name":"prices","state":"held","holder":{"token":1,"owner":"host-7"},
 		"holders":[{"token":1,"owner":"host-7"},{"token":2,"owner":"host-8"}],
-		"contenders":3,"waiters":[{"token":3,"owner":"host-9","position":2}],"revision":9}`))
+		"contenders":3,"waiting":1,"waiters":[{"token":3,"owner":"host-9","position":2}],"revision":9}`))
 	got, err := command(t, endpoint, "inspect", "prices")
 	if err != nil || !strings.Contains(got, "also held by:  host-8 ") || !strings.Contains(got, "2         host-9 ") || strings.Contains(got, " more") {
 		t.Errorf("inspect prints\n%s%v\nwant the readers host-7 and host-8, and the waiter host-9", got, err)

@@ -82,28 +82,16 @@ type lockView struct {
 	Holders []queueEntry `json:"holders"` // all readers, if there are several; may be truncated
 	Waiters []queueEntry `json:"waiters"`
 	Total   int          `json:"contenders"` // number of all holders and waiters; Waiters may be truncated
-	Waiting *int         `json:"waiting"`    // number of all waiters; nil: the member has an earlier version
+	Waiting int          `json:"waiting"`    // number of all waiters
 
-	Job *job.Status `json:"job"` // nil: the name is no scheduled job, or the member has an earlier version
+	Job *job.Status `json:"job"` // nil: the name is no scheduled job
 
 	FirstWaiter *queueEntry `json:"first_waiter"` // only in the response of GET /v1/locks?order=…; nil: no one waits
 }
 
-// numWaiting returns the number of all waiters. Members of earlier versions do not report it. For a lock from
-// GET /v1/locks, the result then also counts the readers that hold the lock, except the first.
-func (l *lockView) numWaiting() int {
-	switch {
-	case l.Waiting != nil:
-		return *l.Waiting
-	case l.Holder != nil:
-		return max(l.Total-max(1, len(l.Holders)), 0)
-	}
-	return l.Total
-}
-
 // row returns the lock's line in the output of 'lockkeeper locks'.
 func (l *lockView) row(now time.Time) string {
-	cells := []string{terminal.Printable(l.Name), "-", "-", "-", fmt.Sprint(l.numWaiting()), "-"}
+	cells := []string{terminal.Printable(l.Name), "-", "-", "-", fmt.Sprint(l.Waiting), "-"}
 	if h := l.Holder; h != nil {
 		cells[1], cells[2], cells[3], cells[5] = h.holderText(now), terminal.Ago(now, h.Since), fmt.Sprint(h.Token), terminal.Printable(h.Reason)
 	}
@@ -154,7 +142,6 @@ func newInspect(a *app) *cobra.Command {
 			}
 		}
 		raw = l.addSessions(ctx, c, raw)
-		raw = l.addJob(ctx, c, raw)
 		var chain *blockerChain
 		var rawChain json.RawMessage
 		if blockers {
@@ -237,7 +224,7 @@ func printLock(w io.Writer, l *lockView, now time.Time) error {
 			fmt.Fprintf(table, "also held by:\t%s (for %s)\ttoken %d\tsession %s\taddress %s\tlast keepalive %s\n",
 				h.who(), terminal.DurationText(now, h.Since), h.Token, terminal.Printable(h.Session), address, keepAlive)
 		}
-		terminal.PrintOmitted(table, l.Total-l.numWaiting()-len(l.Holders))
+		terminal.PrintOmitted(table, l.Total-l.Waiting-len(l.Holders))
 		printWhyUnknown(table, others)
 	}
 	if l.Job != nil {
@@ -254,7 +241,7 @@ func printLock(w io.Writer, l *lockView, now time.Time) error {
 		e := &l.Waiters[i]
 		fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%d\t%s\t%s\n", e.Position, e.who(), terminal.Ago(now, e.Enqueued), expectedText(e.Expected), e.Token, terminal.Printable(e.Protocol), terminal.Printable(e.Reason))
 	}
-	terminal.PrintOmitted(table, l.numWaiting()-len(l.Waiters))
+	terminal.PrintOmitted(table, l.Waiting-len(l.Waiters))
 	return table.Flush()
 }
 

@@ -58,7 +58,7 @@ func inspectAnyKind(cmd *cobra.Command, inspectHolders inspectRun) inspectRun {
 }
 
 // getUses returns the uses of a name, in the order lock or election, semaphore, barrier, double barrier, fence. It
-// returns none if the member has an earlier version, or rejects the name; the next request then reports that.
+// returns none if the member rejects the name; the next request then reports that.
 func getUses(ctx context.Context, c *restclient.Client, name string) ([]nameUse, error) {
 	query := restclient.Linearizable()
 	query.Set("name", name)
@@ -66,7 +66,7 @@ func getUses(ctx context.Context, c *restclient.Client, name string) ([]nameUse,
 		Names []nameUse `json:"names"`
 	}
 	err := c.Do(ctx, http.MethodGet, "/v1/names", query, nil, &page)
-	if code := exit.Code(err); code == exit.NotFound || code == exit.Usage {
+	if exit.Code(err) == exit.Usage {
 		return nil, nil
 	}
 	return slices.DeleteFunc(page.Names, func(u nameUse) bool { return u.Name != name }), err // an empty name lists all

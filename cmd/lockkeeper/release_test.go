@@ -110,7 +110,7 @@ func TestReleaseWarnsOfASilentReservation(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantReleaseWarning(t, proxy.URL, "has a reservation", "marked", "--timeout", "1m")
-	s.call(http.MethodPost, "/v1/locks/unmarked/acquire?ttl=1h") // as the command of 0.5.0 does
+	s.call(http.MethodPost, "/v1/locks/unmarked/acquire?ttl=1h")
 	wantReleaseWarning(t, proxy.URL, "may be a reservation", "unmarked", "--timeout", "1m")
 }
 

@@ -89,11 +89,11 @@ b       leader    online   v1       -
 	}
 }
 
-func TestTopNamesThePartsThatAnEarlierVersionLacks(t *testing.T) {
+func TestTopNamesThePartsThatTheMemberRejects(t *testing.T) {
 	o := overviewOf(t, map[string]string{"/v1/status": overviewParts["/v1/status"]})
 	got := text(o.screenLines(200, 50, o.time, nil))
 	for _, part := range []string{"NOTICES", "LONGEST WAITS", "LONGEST HOLDS", "DEADLOCKS"} {
-		if want := part + ": not available: this member has an earlier version"; !strings.Contains(got, want) {
+		if want := part + ": not available: There is no such path (unknown_route)"; !strings.Contains(got, want) {
 			t.Errorf("top lacks %q:\n%s", want, got)
 		}
 	}

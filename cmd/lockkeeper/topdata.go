@@ -83,7 +83,7 @@ func getOverview(ctx context.Context, c *restclient.Client, endpoint string) (*o
 	} {
 		answer, err := c.Request(ctx, http.MethodGet, endpoint, part.path, nil)
 		if problem, ok := errors.AsType[*restclient.ProblemError](err); ok && part.name != partStatus {
-			o.missing[part.name] = missingText(problem)
+			o.missing[part.name] = problem.Error()
 			continue
 		}
 		if err != nil {
@@ -96,14 +96,6 @@ func getOverview(ctx context.Context, c *restclient.Client, endpoint string) (*o
 	}
 	o.time = time.Now()
 	return o, nil
-}
-
-// missingText says why the member did not return a part of the overview.
-func missingText(p *restclient.ProblemError) string {
-	if p.Code == "unknown_route" || p.Code == "bad_request" {
-		return "this member has an earlier version"
-	}
-	return p.Error()
 }
 
 // An overviewReader reads overviews from the members of a cluster.

@@ -120,7 +120,9 @@ func (o *overview) waitTable() terminal.TitledTable {
 		if l.FirstWaiter == nil {
 			continue
 		}
-		cells := []string{terminal.Ago(o.time, l.FirstWaiter.Enqueued), terminal.Printable(l.Name), l.FirstWaiter.who(), fmt.Sprint(l.numWaiting()), "-", "-", "-"}
+		cells := []string{
+			terminal.Ago(o.time, l.FirstWaiter.Enqueued), terminal.Printable(l.Name), l.FirstWaiter.who(), fmt.Sprint(l.Waiting), "-", "-", "-",
+		}
 		if h := l.Holder; h != nil {
 			cells[4], cells[5], cells[6] = h.holderText(o.time), terminal.Ago(o.time, h.Since), terminal.Printable(h.Reason)
 		}
@@ -140,7 +142,7 @@ func (o *overview) holdTable() terminal.TitledTable {
 		if h := l.Holder; h != nil {
 			s.Rows = append(s.Rows, terminal.Row{Cells: []string{
 				terminal.Ago(o.time, h.Since), terminal.Printable(l.Name), h.holderText(o.time),
-				fmt.Sprint(l.numWaiting()), terminal.Printable(h.Reason),
+				fmt.Sprint(l.Waiting), terminal.Printable(h.Reason),
 			}})
 		}
 	}

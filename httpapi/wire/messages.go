@@ -28,7 +28,7 @@ type Frame struct {
 	Sessions        []uint64
 	Client          string   // HELLO: the client's name and version, for people
 	After           string   // SUBSCRIBE: the id of the last event that the client has; EVENT: its id
-	Compat          string   // ACQUIRE, ENQUEUE: "all": kazoo clients wait even with a leader of 0.3.0 or earlier
+	Compat          string   // ACQUIRE, ENQUEUE: "all": the request creates the aliases for kazoo clients immediately
 	Deadlock        string   // ACQUIRE, ENQUEUE: "refuse" or "report" a wait that would close a cycle; empty: the member's setting
 	Attachment      string   // OPEN, ATTACH: names this attachment of the session, for a later CLOSE on another stream
 	Value           string   // CAMPAIGN, PROCLAIM: data that the leader publishes

@@ -157,7 +157,7 @@ func parseHost(text string) (string, error) {
 	case strings.Contains(host, "="):
 		return "", fmt.Errorf("%q is another member; repeat --member for it", text)
 	case strings.Contains(host, "*"):
-		return "", fmt.Errorf("%q is a wildcard, which older members reject; list the names", text)
+		return "", fmt.Errorf("%q is a wildcard; list the names", text)
 	case ip != nil && ip.IsUnspecified():
 		return "", fmt.Errorf("%q means every address; give one that others can dial", text)
 	case ip != nil:

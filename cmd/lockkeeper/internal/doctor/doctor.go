@@ -23,7 +23,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -51,7 +50,7 @@ type Finding struct {
 
 // A diagnosis is the response of GET /v1/diagnosis, with the facts that [diagnose] adds.
 type diagnosis struct {
-	httpapi.Diagnosis // UnprotectedListeners is nil if the member has an older version, which does not report them
+	httpapi.Diagnosis
 
 	cluster     string        // id of the member's cluster; empty: unknown
 	unready     string        // the reason why /readyz fails; empty: it succeeds
@@ -143,7 +142,7 @@ func diagnose(ctx context.Context, c *restclient.Client) (*diagnosis, error) {
 	if json.Unmarshal(p.WaitingFor, &awaited) == nil && len(awaited) > 0 {
 		return nil, &waitingError{p.Member, awaited}
 	}
-	d := &diagnosis{Diagnosis: httpapi.Diagnosis{DataBytes: math.MinInt64}}
+	d := &diagnosis{}
 	if _, err := c.Get(ctx, "/v1/diagnosis", nil, d); err != nil {
 		return nil, err
 	}
@@ -151,9 +150,6 @@ func diagnose(ctx context.Context, c *restclient.Client) (*diagnosis, error) {
 	d.slowDisk = p.Reason == "slow_disk"
 	if p.Status == "unavailable" {
 		d.unready = p.Reason
-	}
-	if d.DataBytes == math.MinInt64 { // the member has an older version, which limits the database in use instead
-		d.DataBytes = d.DatabaseInUse
 	}
 	var s httpapi.Status
 	if _, err := c.Get(ctx, "/v1/status", nil, &s); err != nil {

@@ -291,7 +291,6 @@ func TestDoctorBlamesTheNetworkOnlyWithinOneCluster(t *testing.T) {
 	}
 }
 
-// Members up to version 0.8.0 respond like this if their disk is full.
 func TestDoctorDoesNotBlameTheNetworkForAMembersError(t *testing.T) {
 	endpoint, _ := fakemember.Start(t, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/problem+json")

@@ -9,7 +9,7 @@ import (
 )
 
 // findNotices returns a finding for each notice, which is a member's report of trouble. It asks only one member, because
-// each knows the notices of all. Members of an earlier version have no notices.
+// each knows the notices of all.
 func findNotices(ctx context.Context, c *restclient.Client) (found []Finding) {
 	var list struct{ Notices []notice.Notice }
 	if _, err := c.Get(ctx, "/v1/notices", nil, &list); err != nil {

@@ -62,7 +62,7 @@ func (d *diagnosis) describeOtherCluster(all []*diagnosis) (evidence, remedy str
 	if len(names) > 0 {
 		return "another cluster answers in place of " + strings.Join(names, ", "), otherClusterRemedy
 	}
-	// The restored members may have new addresses, or d an older version.
+	// The restored members may have new addresses.
 	isThis := func(p httpapi.Peer) bool { return p.ID == d.MemberID }
 	for _, other := range all {
 		if !d.isServing() && other.isServing() && other.MemberID != d.MemberID && !slices.ContainsFunc(other.Peers, isThis) {

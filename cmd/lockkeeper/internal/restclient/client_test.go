@@ -70,7 +70,7 @@ func TestClientTriesTheNextMemberAfterAFailure(t *testing.T) {
 	}
 }
 
-// The first member does not answer. An empty id is that of a member of an older version.
+// The first member does not answer. An empty id is that of a member that has never had a leader.
 func TestClientChangesNothingIfTheOthersBelongToDifferentClusters(t *testing.T) {
 	for _, tc := range []struct {
 		name, method string
@@ -79,7 +79,7 @@ func TestClientChangesNothingIfTheOthersBelongToDifferentClusters(t *testing.T) 
 	}{
 		{"different clusters", http.MethodPost, [2]string{"1a", "2b"}, 0},
 		{"one cluster", http.MethodPost, [2]string{"1a", "1a"}, 1},
-		{"an older member", http.MethodPost, [2]string{"", "2b"}, 1},
+		{"a member without a cluster id", http.MethodPost, [2]string{"", "2b"}, 1},
 		{"a read", http.MethodGet, [2]string{"1a", "2b"}, 1},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -224,7 +224,7 @@ func TestRoutePathOfNamesThatEndLikeActions(t *testing.T) {
 			}
 			found++
 			if got := RoutePath(m[1], m[2], ""); strings.HasSuffix(got, "/") {
-				t.Errorf("the path of %q in %s is %s; earlier members reject the slash", m[2], m[1], got)
+				t.Errorf("the path of %q in %s is %s; want no slash at its end", m[2], m[1], got)
 			}
 			if got := RoutePath(m[1], "a/"+m[2], ""); !strings.HasSuffix(got, "/") {
 				t.Errorf("the path of %q in %s is %s; want a slash at its end", "a/"+m[2], m[1], got)

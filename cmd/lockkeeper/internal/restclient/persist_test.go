@@ -34,7 +34,7 @@ func TestPersistMovesOnlyWithinOneCluster(t *testing.T) {
 	}{
 		{"a member of another cluster gets no request", "2b", 0},
 		{"a member of the same cluster gets the request", "1a", 1},
-		{"an older member, which names no cluster, gets the request", "", 1},
+		{"a member that names no cluster gets the request", "", 1},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { // the comparison has a time limit, which a busy machine could miss
