@@ -33,8 +33,10 @@ func command(t *testing.T, endpoint string, args ...string) (stdout string, err 
 
 // held is a response with a lock's holder and one of its two waiters.
 const held = `{"name":"orders/42","state":"held","holder":{"token":4294967299,"session":"00000000000000a1","position":0,
-"owner":"host-7","reason":"nightly","metadata":{"pid":"7"},"protocol":"rest","enqueued":"2026-01-02T03:04:05Z","since":"2026-01-02T03:04:05Z"},
-"contenders":3,"waiting":2,"waiters":[{"token":4294967300,"session":"00000000000000a2","position":1,"protocol":"zookeeper","enqueued":"2026-01-02T03:04:06Z"}],"revision":9}`
+"owner":"host-7","reason":"nightly","metadata":{"pid":"7"},"protocol":"rest",
+"enqueued":"2026-01-02T03:04:05Z","since":"2026-01-02T03:04:05Z"},
+"contenders":3,"waiting":2,"waiters":[{"token":4294967300,"session":"00000000000000a2","position":1,
+"protocol":"zookeeper","enqueued":"2026-01-02T03:04:06Z"}],"revision":9}`
 
 func TestInspectPrintsHolderAndWaiters(t *testing.T) {
 	endpoint, _ := fakemember.Start(t, fakemember.Answer(held))

@@ -10,7 +10,9 @@ import (
 func TestPrintDeadlocksListsTheActors(t *testing.T) {
 	now := time.Date(2026, 3, 4, 12, 1, 0, 0, time.UTC)
 	const answer = `{"deadlocks":[{"cycle":[
-		{"session":"0000000000000007","owner":"ann","protocol":"rest","holds":{"name":"x","token":9,"state":"held","since":"2026-03-04T12:00:00Z"},"waits":{"name":"y","token":12,"state":"waiting","since":"2026-03-04T12:00:30Z"}},
+		{"session":"0000000000000007","owner":"ann","protocol":"rest",
+			"holds":{"name":"x","token":9,"state":"held","since":"2026-03-04T12:00:00Z"},
+			"waits":{"name":"y","token":12,"state":"waiting","since":"2026-03-04T12:00:30Z"}},
 		{"session":"0000000000000008","holds":{"name":"y","token":10,"state":"waiting","since":"2026-03-04T12:00:00Z"},"waits":{"name":"x","token":11,"state":"waiting","since":"2026-03-04T12:00:40Z"}}
 	],"actors":3,"since":"2026-03-04T12:00:40Z"}],"total":2,"revision":7}`
 	var list deadlockList
