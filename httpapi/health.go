@@ -50,6 +50,7 @@ type readinessBody struct {
 	Leader      string `json:"leader,omitempty"`
 	Cluster     string `json:"cluster,omitempty"`
 	Lag         int64  `json:"lag"`
+	Fix         string `json:"fix,omitempty"`
 	Revision    int64  `json:"revision"`
 }
 
