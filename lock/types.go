@@ -77,7 +77,7 @@ type Compat string
 const (
 	// CompatCurator, the default, is for Curator, go-zookeeper and kazoo. The leader adds znodes for kazoo when needed.
 	CompatCurator Compat = ""
-	// CompatAll always creates these znodes, so kazoo also waits while a member of version 0.3.0 or earlier leads.
+	// CompatAll always creates these znodes, so that kazoo's contenders() shows the holder and the waiters.
 	CompatAll Compat = "all"
 	// CompatLatch is for Curator's LeaderLatch, and for no other client. It is valid only with a Candidacy.
 	CompatLatch Compat = "latch"

@@ -39,8 +39,8 @@ var (
 // or at least two members have it and no other hash is as frequent. The only voter compares nothing.
 //
 // If a majority has other data, the member stops, and CompareData returns [ErrDataDiffers]. Otherwise it tries until
-// ctx ends or the member closes. Each member that it asks reads its whole database, and one up to version 0.6.0
-// applies nothing meanwhile. So it asks a minority at a time, followers first, until one has other data.
+// ctx ends or the member closes. Each member that it asks reads its whole database. So it asks a minority at a
+// time, followers first, until one has other data.
 func (m *Member) CompareData(ctx context.Context) error {
 	if err := m.beginCall(); err != nil {
 		return err

@@ -37,7 +37,7 @@ type (
 )
 
 // testVoters tests all other voters except the suspect, and sends the results of those that pass. The channel is closed when all
-// have answered, or ctx has ended. Members of version 0.4.0 and earlier never pass.
+// have answered, or ctx has ended.
 func (m *Member) testVoters(ctx context.Context, test fitnessTest) <-chan fitness {
 	test.Padding = strings.Repeat("x", largeMessageBytes)
 	members := m.Members()

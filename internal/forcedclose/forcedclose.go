@@ -5,8 +5,7 @@ package forcedclose
 
 import "context"
 
-// Header, with the value "true", marks a REST request to close a session. It is not a field, because members up to 0.6.0
-// would reject that.
+// Header, with the value "true", marks a REST request to close a session.
 const Header = "Lockkeeper-Force-Close"
 
 // Note marks the operation that closes the session, and the deletions of the session's znodes. Clients get it as the
