@@ -34,7 +34,7 @@ func TestMembersConnectFromAnAddressThatNoCertificateLists(t *testing.T) {
 	quorumtest.WaitReady(t, quorumtest.Start(t, joining))
 }
 
-// The member advertises a listener with etcd's default settings, like the peer listener of version 0.6.0.
+// The member advertises a listener with etcd's default settings, which closes the connection after the handshake.
 func TestMemberDoesNotJoinAPeerThatChecksItsAddress(t *testing.T) {
 	t.Parallel()
 	ca := certtest.NewCA(t, "members")
@@ -52,12 +52,12 @@ func TestMemberDoesNotJoinAPeerThatChecksItsAddress(t *testing.T) {
 
 	joining := withCertificate(t, ca, quorumtest.Config(t, "new"))
 	joining.Join = old.ClientURL
-	quorumtest.Eventually(t, "the joining member names the remedy", func() bool {
+	quorumtest.Eventually(t, "the joining member names the cause", func() bool {
 		_, err := quorum.AskToJoin(t.Context(), joining, "directory")
 		if err == nil || len(m.Members()) != 1 {
 			t.Fatalf("join = %v, with the members %+v; want an error and no learner", err, m.Members())
 		}
-		return strings.Contains(err.Error(), "add the address") && !strings.Contains(err.Error(), "can be reached")
+		return strings.Contains(err.Error(), "after the TLS handshake") && !strings.Contains(err.Error(), "can be reached")
 	})
 }
 
