@@ -133,6 +133,7 @@ check: ## check formatting and the console's types, run vet and staticcheck
 	@scripts/check-console.sh $(TSC)
 	failed=0; for module in . $(MODULES); do (cd $$module && $(GOLANGCI) run --enable-only $(LINT_ALL) ./...) || failed=1; done; exit $$failed
 	$(GOLANGCI) run --build-tags $(PORTABLE_TAGS) --enable-only $(LINT_ALL) ./internal/supervise
+	$(GOLANGCI) run --build-tags $(FIXTURES_TAGS) --enable-only $(LINT_ALL) ./internal/e2e/compat
 	cd deploy/test && $(GOLANGCI) run --build-tags $(PODS_TAGS) --enable-only $(LINT_ALL) .
 
 .PHONY: lint
@@ -234,6 +235,14 @@ pods: build ## test the pods that we ship under a real kubelet (Debian, root, cg
 	scripts/pod-images.sh bin/pods/images
 	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' $(GO) -C deploy/test test -tags $(PODS_TAGS) -run '^TestPods$$/$(value ROWS)' \
 		-v -count=1 -timeout 1h -exec '../../scripts/one-node-kubernetes.sh ../../bin/pods/images ../../bin/pods/log'
+
+# A tag keeps TestSaveFixtures out of all other targets.
+FIXTURES_TAGS := nomsgpack,fixtures
+
+.PHONY: fixtures
+fixtures: build # save the data that the release RELEASE writes, for the tests; COMMIT is its commit, unless it is the last one
+	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' $(GO) test -tags $(FIXTURES_TAGS) -run '^TestSaveFixtures$$' -count=1 -timeout 30m \
+		./internal/e2e/compat -args -release='$(RELEASE)' $(if $(COMMIT),-commit='$(COMMIT)')
 
 .PHONY: holds holds-kills holds-rules
 holds: build ## compare a program's holds with the cluster's, in random sequences for DURATION (30m), or with SEED

@@ -6,9 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -29,7 +27,7 @@ func TestLeaderDiesAtTheChangeOfFormat(t *testing.T) {
 	c := clustertest.Start(t, 3, clustertest.Options{Binary: buildtest.ReleaseAt(t, buildtest.Second).Binary, Flags: longSessions})
 	zookeeper := dialZooKeeper(t, c)
 	stored := storeData(t, c, zookeeper)
-	checkHolds := holdForRepetition(t, c)
+	repeatable := holdForRepetition(t, c)
 	counting := startCounting(t, c)
 	for _, m := range c.Members {
 		c.WaitReady(t, c.Members...)
@@ -60,7 +58,7 @@ func TestLeaderDiesAtTheChangeOfFormat(t *testing.T) {
 		}
 	}
 	stored.checkUnchanged(t, c, zookeeper)
-	checkHolds()
+	repeatable.check(t, c)
 	stored.checkUsable(t, c)
 }
 
@@ -73,60 +71,6 @@ func changedFormat(t *testing.T, c *clustertest.Cluster) *clustertest.Member {
 		}
 	}
 	return nil
-}
-
-// holdForRepetition acquires a lock, a permit, and a reentrant lock twice, each with a request id. The returned
-// function checks that repeated requests find these holds, and that each release by request id ends exactly one.
-func holdForRepetition(t *testing.T, c *clustertest.Cluster) (check func()) {
-	t.Helper()
-	client := c.Client(clustertest.ClientOptions{})
-	t.Cleanup(client.Close)
-	session, err := client.OpenSession(t.Context(), sessionTTL)
-	if err != nil {
-		t.Fatal(err)
-	}
-	post := func(path string, body fields) (h clustertest.Hold, err error) {
-		err = client.Do(t.Context(), http.MethodPost, path, body, 0, &h)
-		return h, err
-	}
-	holds := []struct {
-		path  string
-		body  fields
-		last  bool // no other hold has this path
-		token int64
-	}{
-		{path: "/v1/locks/repeated/lock", body: fields{}, last: true},
-		{path: "/v1/semaphores/repeated/permit", body: fields{"limit": 1}, last: true},
-		{path: "/v1/locks/repeated/reentrant", body: fields{"reentrant": true}},
-		{path: "/v1/locks/repeated/reentrant", body: fields{"reentrant": true}, last: true},
-	}
-	for i, h := range holds {
-		h.body["session"], h.body["request_id"] = session.Session, clustertest.RequestID()
-		hold, err := post(h.path+"/acquire", h.body)
-		if err != nil {
-			t.Fatalf("acquire %s: %v", h.path, err)
-		}
-		holds[i].token = hold.Token
-	}
-	return func() {
-		for _, h := range holds {
-			if again, err := post(h.path+"/acquire", h.body); err != nil || again.Token != h.token {
-				t.Errorf("the repeated acquire of %s gets token %d, %v; want %d", h.path, again.Token, err, h.token)
-			}
-			if other, err := post(h.path+"/acquire", fields{}); !slices.Contains([]string{"lock_held", "no_permits"}, clustertest.ErrorCode(err)) {
-				t.Errorf("another client gets token %d, %v for %s; want a refusal", other.Token, err, h.path)
-			}
-			if _, err := post(h.path+"/release", fields{"session": session.Session, "request_id": h.body["request_id"]}); err != nil {
-				t.Errorf("release %s: %v", h.path, err)
-			}
-			if !h.last {
-				continue
-			}
-			if next, err := post(h.path+"/acquire", fields{}); err != nil || next.Token <= h.token {
-				t.Errorf("after the release of %s, another client gets token %d, %v; want one above %d", h.path, next.Token, err, h.token)
-			}
-		}
-	}
 }
 
 // A counting is a set of clients that compete for a lock, for a reentrant lock, and for the only permit of a

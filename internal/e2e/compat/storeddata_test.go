@@ -3,8 +3,10 @@
 package compat
 
 import (
+	"context"
 	"fmt"
 	"maps"
+	"net"
 	"net/http"
 	"path"
 	"reflect"
@@ -26,13 +28,15 @@ type fields = map[string]any
 
 // storedData is the data that clients of every protocol have stored in a cluster of the release: locks with
 // holders and waiters, semaphores, elections, barriers, data, fences, and znodes with ACLs.
+//
+// The fixtures contain it as JSON, so its fields keep their names.
 type storedData struct {
-	holder, waiter string                      // session ids
-	holds          map[string]clustertest.Hold // by the REST path of the lock, semaphore or election
-	tickets        map[string]string           // of the waiter, by the same paths
-	resources      map[string]any              // by REST path
-	znodes         map[string]string           // all below /stored, as [readZnodes] returns them
-	highest        int64                       // the highest token granted
+	Holder, Waiter string            // session ids
+	Holds          map[string]int64  // tokens, by the REST path of the lock, semaphore or election
+	Tickets        map[string]string // of the waiter, by the same paths
+	Resources      map[string]any    // by REST path
+	Znodes         map[string]string // all below /stored, as [readZnodes] returns them
+	Highest        int64             // the highest token granted
 }
 
 // storeData stores data of every kind and reads all of it back.
@@ -40,8 +44,8 @@ func storeData(t *testing.T, c *clustertest.Cluster, zookeeper *zk.Conn) *stored
 	t.Helper()
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
-	stored := &storedData{holds: map[string]clustertest.Hold{}, tickets: map[string]string{}, resources: map[string]any{}}
-	for _, session := range []*string{&stored.holder, &stored.waiter} {
+	stored := &storedData{Holds: map[string]int64{}, Tickets: map[string]string{}, Resources: map[string]any{}}
+	for _, session := range []*string{&stored.Holder, &stored.Waiter} {
 		lease, err := client.OpenSession(t.Context(), sessionTTL)
 		if err != nil {
 			t.Fatal(err)
@@ -53,7 +57,7 @@ func storeData(t *testing.T, c *clustertest.Cluster, zookeeper *zk.Conn) *stored
 		if err := client.Do(t.Context(), method, path, body, 0, &h); err != nil {
 			t.Fatalf("%s %s: %v", method, path, err)
 		}
-		stored.highest = max(stored.highest, h.Token)
+		stored.Highest = max(stored.Highest, h.Token)
 		return h
 	}
 	for _, recipe := range []struct {
@@ -67,39 +71,41 @@ func storeData(t *testing.T, c *clustertest.Cluster, zookeeper *zk.Conn) *stored
 		{"/v1/semaphores/stored/encoders", "acquire", fields{"permits": 2, "limit": 3}, fields{"permits": 2}},
 		{"/v1/elections/stored/scheduler", "campaign", fields{"value": "a1:80"}, fields{"value": "a2:80", "priority": 3}},
 	} {
-		recipe.holding["session"] = stored.holder
-		stored.holds[recipe.path] = call(http.MethodPost, recipe.path+"/"+recipe.acquire, recipe.holding)
+		recipe.holding["session"] = stored.Holder
+		stored.Holds[recipe.path] = call(http.MethodPost, recipe.path+"/"+recipe.acquire, recipe.holding).Token
 		if recipe.queued != nil {
-			recipe.queued["session"] = stored.waiter
-			stored.tickets[recipe.path] = call(http.MethodPost, recipe.path+"/enqueue", recipe.queued).Ticket
+			recipe.queued["session"] = stored.Waiter
+			stored.Tickets[recipe.path] = call(http.MethodPost, recipe.path+"/enqueue", recipe.queued).Ticket
 		}
-		stored.resources[recipe.path] = nil
+		stored.Resources[recipe.path] = nil
 	}
-	call(http.MethodPost, "/v1/multilocks/acquire", fields{"session": stored.holder, "names": []string{"stored/stock-7", "stored/stock-8"}})
+	call(http.MethodPost, "/v1/multilocks/acquire", fields{"session": stored.Holder, "names": []string{"stored/stock-7", "stored/stock-8"}})
 	call(http.MethodPut, "/v1/barriers/stored/deploys", fields{"owner": "ann"})
-	call(http.MethodPost, "/v1/double-barriers/stored/start/enter", fields{"session": stored.holder, "id": "worker-1", "count": 1})
+	call(http.MethodPost, "/v1/double-barriers/stored/start/enter", fields{"session": stored.Holder, "id": "worker-1", "count": 1})
 	call(http.MethodPut, "/v1/data/stored/result-41", fields{"done": true})
-	call(http.MethodPut, fmt.Sprintf("/v1/data/stored/result-42?lock=stored/lock&if_token=%d", stored.holds["/v1/locks/stored/lock"].Token), fields{"done": true})
-	call(http.MethodPost, "/v1/fences/stored/warehouse/check", fields{"token": stored.highest})
+	token := stored.Holds["/v1/locks/stored/lock"]
+	call(http.MethodPut, fmt.Sprintf("/v1/data/stored/result-42?lock=stored/lock&if_token=%d", token), fields{"done": true})
+	call(http.MethodPost, "/v1/fences/stored/warehouse/check", fields{"token": stored.Highest})
 	for _, path := range []string{
 		"/v1/locks?prefix=stored/", "/v1/locks/stored/stock-7", "/v1/locks/stored/stock-8", "/v1/barriers/stored/deploys", "/v1/double-barriers/stored/start", "/v1/data/stored/result-41", "/v1/data/stored/result-42",
-		"/v1/fences/stored/warehouse", "/v1/sessions/" + stored.holder, "/v1/sessions/" + stored.waiter, "/v1/locks/stored/lock/blockers?session=" + stored.waiter,
+		"/v1/fences/stored/warehouse", "/v1/sessions/" + stored.Holder, "/v1/sessions/" + stored.Waiter,
+		"/v1/locks/stored/lock/blockers?session=" + stored.Waiter,
 	} {
-		stored.resources[path] = nil
+		stored.Resources[path] = nil
 	}
-	for path := range stored.resources {
-		stored.resources[path] = readResource(t, client, path)
+	for path := range stored.Resources {
+		stored.Resources[path] = readResource(t, client, path)
 	}
 	stored.ignoreSessionFields("keepalive_age_ms", "keepalive_unknown", "expires_in_ms") // only the leader's memory has these
 	createZnodes(t, zookeeper)
-	stored.znodes = readZnodes(t, zookeeper)
+	stored.Znodes = readZnodes(t, zookeeper)
 	return stored
 }
 
 // ignoreSessionFields excludes fields of the sessions from later comparisons.
 func (s *storedData) ignoreSessionFields(names ...string) {
-	for _, id := range []string{s.holder, s.waiter} {
-		session, _ := s.resources["/v1/sessions/"+id].(fields)
+	for _, id := range []string{s.Holder, s.Waiter} {
+		session, _ := s.Resources["/v1/sessions/"+id].(fields)
 		for _, name := range names {
 			delete(session, name)
 		}
@@ -124,13 +130,13 @@ func (s *storedData) checkUnchanged(t *testing.T, c *clustertest.Cluster, zookee
 	t.Helper()
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
-	for path, before := range s.resources {
+	for path, before := range s.Resources {
 		for _, difference := range findDifferences("", before, readResource(t, client, path)) {
 			t.Errorf("GET %s: %s", path, difference)
 		}
 	}
 	after := readZnodes(t, zookeeper)
-	for path, before := range s.znodes {
+	for path, before := range s.Znodes {
 		if after[path] != before {
 			t.Errorf("the znode %s has changed from\n%s\nto\n%s", path, before, after[path])
 		}
@@ -147,30 +153,30 @@ func (s *storedData) checkUsable(t *testing.T, c *clustertest.Cluster) {
 	t.Helper()
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
-	if _, err := client.CheckFence(t.Context(), "stored/warehouse", s.highest-1); clustertest.ErrorCode(err) != "stale_token" {
+	if _, err := client.CheckFence(t.Context(), "stored/warehouse", s.Highest-1); clustertest.ErrorCode(err) != "stale_token" {
 		t.Errorf("the fence accepts a token below the highest that it has seen: %v; want stale_token", err)
 	}
-	for path, hold := range s.holds {
+	for path, token := range s.Holds {
 		release := "/release"
 		if strings.Contains(path, "/elections/") {
 			release = "/resign"
 		}
-		if err := client.Do(t.Context(), http.MethodPost, path+release, fields{"session": s.holder, "token": hold.Token}, 0, &hold); err != nil {
+		if err := client.Do(t.Context(), http.MethodPost, path+release, fields{"session": s.Holder, "token": token}, 0, new(any)); err != nil {
 			t.Errorf("release %s: %v", path, err)
 		}
-		ticket, ok := s.tickets[path]
+		ticket, ok := s.Tickets[path]
 		if !ok {
 			continue
 		}
 		var next clustertest.Hold
 		err := client.Do(t.Context(), http.MethodGet, "/v1/tickets/"+ticket+"?wait=30s", nil, 30*time.Second, &next)
-		if err != nil || next.State != "held" || next.Session != s.waiter {
+		if err != nil || next.State != "held" || next.Session != s.Waiter {
 			t.Errorf("after the release of %s, its waiter has %+v, %v; want the lock", path, next, err)
 		}
 	}
-	next, err := client.Acquire(t.Context(), "stored/after", clustertest.Acquire{Session: s.holder})
-	if err != nil || next.Token <= s.highest {
-		t.Errorf("a new lock gets token %d, %v; want one above %d", next.Token, err, s.highest)
+	next, err := client.Acquire(t.Context(), "stored/after", clustertest.Acquire{Session: s.Holder})
+	if err != nil || next.Token <= s.Highest {
+		t.Errorf("a new lock gets token %d, %v; want one above %d", next.Token, err, s.Highest)
 	}
 }
 
@@ -223,7 +229,12 @@ func dialZooKeeper(t *testing.T, c *clustertest.Cluster) *zk.Conn {
 	for _, m := range c.Members {
 		servers = append(servers, m.ZooKeeper)
 	}
-	conn, _, err := zk.Connect(servers, sessionTTL, zk.WithLogger(quietLog{}))
+	dial := func(network, address string, timeout time.Duration) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(context.Background(), timeout) // the client also dials during the cleanup
+		defer cancel()
+		return c.Dial(ctx, network, address)
+	}
+	conn, _, err := zk.Connect(servers, sessionTTL, zk.WithLogger(quietLog{}), zk.WithDialer(dial))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -252,6 +263,7 @@ func createZnodes(t *testing.T, conn *zk.Conn) {
 	checkCreated(conn.CreateContainer("/stored/app/container", nil, zk.FlagContainer, world))
 	checkCreated(conn.Create("/stored/app/container/child", nil, 0, world))
 	checkCreated(conn.CreateTTL("/stored/app/ttl", []byte("an hour"), zk.FlagTTL, world, time.Hour))
+	checkCreated(conn.Create("/stored/app/ttl/child", nil, 0, world)) // so that its parent never expires in a fixture
 	if _, err := conn.Set("/stored/app", []byte("changed"), 0); err != nil {
 		t.Fatal(err)
 	}

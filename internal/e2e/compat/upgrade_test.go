@@ -153,15 +153,15 @@ func testReturnWithTheSameFormat(t *testing.T, r *buildtest.Version) {
 	m := c.Members[0]
 	zookeeper := dialZooKeeper(t, c)
 	stored := storeData(t, c, zookeeper)
-	checkHolds := holdForRepetition(t, c)
+	repeatable := holdForRepetition(t, c)
 
 	m.Kill(t)
 	m.SetBinary(r.Binary)
 	m.Restart(t)
 	c.WaitReady(t, m)
-	stored.resources = nil // this version may return additional fields
+	stored.Resources = nil // this version may return additional fields
 	stored.checkUnchanged(t, c, zookeeper)
-	checkHolds()
+	repeatable.check(t, c)
 	stored.checkUsable(t, c)
 }
 
@@ -175,7 +175,7 @@ func testReturnToTheRelease(t *testing.T, r *buildtest.Version) {
 	stored := storeData(t, c, dialZooKeeper(t, c))
 	client := c.Client(clustertest.ClientOptions{})
 	defer client.Close()
-	early := fields{"session": stored.holder, "request_id": "late"} // the session records this id as ended
+	early := fields{"session": stored.Holder, "request_id": "late"} // the session records this id as ended
 	if err := client.Do(t.Context(), http.MethodPost, "/v1/locks/stored/free/release", early, 0, new(any)); clustertest.ErrorCode(err) != "not_held" {
 		t.Fatalf("release before the acquire: %v; want not_held", err)
 	}
@@ -196,7 +196,7 @@ func testReturnToTheRelease(t *testing.T, r *buildtest.Version) {
 	restored.Restart(t)
 	c = clustertest.NewCluster(restored)
 	c.WaitReady(t, restored)
-	stored.resources = nil // this version returns additional fields
+	stored.Resources = nil // this version returns additional fields
 	stored.checkUnchanged(t, c, dialZooKeeper(t, c))
 	stored.checkUsable(t, c)
 }

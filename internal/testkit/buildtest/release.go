@@ -61,6 +61,21 @@ func ReleaseAt(tb testing.TB, commit string) *Version {
 	return r
 }
 
+// Stamped returns the binary of a released commit that reports the given version, such as "v0.10.0". Tests use it in place of
+// a member of that version.
+func Stamped(tb testing.TB, commit, version string) (binary string) {
+	tb.Helper()
+	tree := Tree(tb, commit)
+	binary = filepath.Join(filepath.Dir(tree), "lockkeeper-"+version)
+	build := func(output string) error {
+		return Run(tree, "go", "build", "-ldflags=-s -w -X main.version="+version, "-o", output, "./cmd/lockkeeper")
+	}
+	if err := buildOnce(binary, build); err != nil {
+		tb.Fatal(err)
+	}
+	return binary
+}
+
 // Tree returns the source tree of a released version. It extracts the tree into the user's cache directory, where
 // later runs find it.
 func Tree(tb testing.TB, commit string) string {

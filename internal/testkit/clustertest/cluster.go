@@ -66,6 +66,21 @@ const statusInterval = 60 * time.Millisecond
 // on a leader.
 func Start(tb testing.TB, n int, o Options) *Cluster {
 	tb.Helper()
+	c := Prepare(tb, n, o)
+	for _, m := range c.Members {
+		m.start(tb)
+	}
+	c.WaitReady(tb, c.Members...)
+	if o.Protected {
+		c.CreateAdmin(tb)
+	}
+	c.WaitLeader(tb)
+	return c
+}
+
+// Prepare returns the cluster of [Start] without starting its members. Start them with [Member.Restart].
+func Prepare(tb testing.TB, n int, o Options) *Cluster {
+	tb.Helper()
 	binary := o.Binary
 	if binary == "" {
 		binary = memberBinary(tb)
@@ -137,14 +152,6 @@ func Start(tb testing.TB, n int, o Options) *Cluster {
 		m.command = append(m.command, o.Flags...)
 	}
 	tb.Cleanup(func() { c.cleanUp(tb) })
-	for _, m := range c.Members {
-		m.start(tb)
-	}
-	c.WaitReady(tb, c.Members...)
-	if o.Protected {
-		c.CreateAdmin(tb)
-	}
-	c.WaitLeader(tb)
 	return c
 }
 
