@@ -143,7 +143,7 @@ lint: ## run further linters on the new code of all modules
 	cd deploy/test && $(GOLANGCI) run --build-tags $(PODS_TAGS) --new-from-rev $(LINT_SINCE) .
 
 .PHONY: no-race
-no-race: build # the tests that only compute, and that "make test" leaves out; this also compiles the released versions
+no-race: build # the tests that only compute, and that "make test" leaves out; this also compiles the last release
 	$(GO_TEST) -p $(CORES) -run '$(RULES_TAKEN_OUT)' $(call having,$(RULES_TAKEN_OUT:^%=%),$(UNITS))
 	$(GO_TEST) -p $(CORES) -run '^TestNoRace' $(call skip) $(call having,TestNoRace,$(SUITES))
 

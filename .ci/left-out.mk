@@ -24,12 +24,6 @@ LEFT_OUT_MODULES += bench
 # The mutants of the conformance suite.
 LEFT_OUT_TESTS += ^TestMutantsAreFound$$
 
-# Rolling upgrades from the releases before 0.4.0, and other clusters with their members. Their stored data stays in the gate.
-LEFT_OUT_TESTS += ^TestTimedRollingUpgrade$$/^14a4f60
-LEFT_OUT_TESTS += ^Test(ReleaseFoundsAClusterWithThisVersion|ReleasesRemoveAddedAliases)$$/^(14a4f60|91e8994|f23b802)
-LEFT_OUT_TESTS += ^TestReleaseCannotJoin$$ ^TestReleaseDoesNotStayLeader$$ ^TestLeaderDiesAtTheChangeOfFormat$$
-LEFT_OUT_TESTS += ^TestWaiterKeepsItsPlaceAtOlderMembers$$
-
 # The rows of "make failover", except vanished/leader and frozen/follower.
 LEFT_OUT_TESTS += ^TestTimedFailover$$/^(cut-off|slow-disk|large-entries|restart|killed-silent-dns)$$
 

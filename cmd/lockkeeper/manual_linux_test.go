@@ -15,14 +15,7 @@ import (
 
 // Alert rules, charts, clients and copies of the OpenAPI description stay in use after an upgrade of the members.
 func TestSystemManualHasTheTopicsThatReleasesName(t *testing.T) {
-	m := readManual(t)
-	releases := []string{
-		buildtest.First, buildtest.Second, buildtest.Third, buildtest.Fourth, buildtest.Fifth, buildtest.Sixth, buildtest.Seventh,
-		buildtest.Eighth, buildtest.Ninth, buildtest.Tenth, buildtest.Eleventh, buildtest.Last,
-	}
-	for _, commit := range slices.Compact(releases) {
-		t.Run(commit[:7], func(t *testing.T) { openTopics(t, m, namedTopics(t, buildtest.Tree(t, commit))) })
-	}
+	openTopics(t, readManual(t), namedTopics(t, buildtest.Tree(t, buildtest.Last)))
 }
 
 // startWithPager starts lockkeeper on a terminal, with the given variables in place of the user's PAGER and LESS.

@@ -19,8 +19,8 @@ const releasedTag = "released"
 // skips the changelog's step. A hold must outlast the refusals, the upgrade and the rollback.
 func (r *reader) testUpgradeWithoutAccounts(t *testing.T) {
 	r.startOver(t)
-	runProgram(t, nil, "cp", buildtest.ReleaseAt(t, buildtest.Eleventh).Binary, r.dir+"/"+releasedTag)
-	runProgram(t, nil, "git", "archive", "--prefix=last/", "--output="+r.dir+"/last.tar", buildtest.Eleventh, "deploy/helm")
+	runProgram(t, nil, "cp", buildtest.Release(t).Binary, r.dir+"/"+releasedTag)
+	runProgram(t, nil, "git", "archive", "--prefix=last/", "--output="+r.dir+"/last.tar", buildtest.Last, "deploy/helm")
 	r.run(t, "tar -xf last.tar; helm install lockkeeper last/deploy/helm -n locks "+
 		"--set image.repository=example.com/lockkeeper,image.tag="+releasedTag+waitForRollOut)
 	post := func(member int, path string) string {

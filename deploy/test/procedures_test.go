@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,7 +15,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
@@ -90,7 +88,6 @@ func testChartInKubernetes(t *testing.T, p *podman) {
 		{"wrong image", r.testWrongImage, 3},
 		{"no storage class", r.testNoStorageClass, 3},
 		{"kustomize", r.testKustomize, 3},
-		{"upgrade from 0.4.0", r.testOldRelease, 3},
 	} {
 		if !t.Run(step.name, func(t *testing.T) {
 			step.run(t)
@@ -379,27 +376,4 @@ func (r *reader) testKustomize(t *testing.T) {
 	r.runTwice(t, r.block(t, "#with-kustomize", 1))
 	r.checkApplication(t, r.run(t, r.block(t, accountStep, 0)+r.block(t, lockStep, 0)))
 	r.token = r.acquire(t, "orders")
-}
-
-// testOldRelease installs the chart of 0.4.0 with the certificates of its manual. It then upgrades and renews them.
-func (r *reader) testOldRelease(t *testing.T) {
-	r.startOver(t)
-	runProgram(t, nil, "git", "archive", "--prefix=old/", "--output="+r.dir+"/old.tar", buildtest.Fourth, "deploy/helm", "docs/security.md")
-	r.run(t, "tar -xf old.tar; rm -r tls; kubectl -n locks delete secret --all")
-	certificates := regexp.MustCompile(`(?s)\npods=.*?\nkubectl apply`).FindString(readText(t, r.dir, "old/docs/security.md"))
-	r.run(t, strings.TrimSuffix(certificates, "kubectl apply")+
-		"helm install lockkeeper old/deploy/helm -n locks --set image.repository=example.com/lockkeeper,security.enabled=true"+waitForRollOut+
-		r.block(t, certificatesStep, 0)+r.block(t, accountStep, 0))
-	r.token = r.acquire(t, "orders")
-	before := r.policy(t)
-	r.wantSamePods(t, func() { r.run(t, plainUpgrade+"--reuse-values"+waitForRollOut) })
-	r.run(t, r.block(t, renewal, 0))
-	r.waitForRenewal(t)
-	r.follow(t, "#upgrade")
-	if images := r.run(t, "kubectl -n locks get pods -o jsonpath='{..image}'"); strings.Count(images, ":v2") != 3 {
-		t.Errorf("the pods have the images %s; want the new one", images)
-	}
-	if after := r.policy(t); after.Spec.String() != before.Spec.String() {
-		t.Errorf("the upgrade has changed whom the members admit, from %v to %v", &before.Spec, &after.Spec)
-	}
 }

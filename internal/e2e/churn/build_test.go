@@ -54,9 +54,6 @@ func build(t *testing.T) (lockkeeper, driver string) {
 	}
 	// The sidecar remembers a failed request for one TTL. A short TTL would let its session expire on a busy machine.
 	replace("sidecar/abandoned.go", `[\w.]+\.TTL\b`, "func() time.Duration { return time.Second }")
-	if _, err := os.Stat(filepath.Join(tree, "sidecar/ledger.go")); err == nil { // up to 0.7.0
-		replace("sidecar/ledger.go", `[\w.]+\.TTL\(\)`, "time.Second")
-	}
 	dir := t.TempDir()
 	err := buildtest.Run(tree, "go", "build", buildtest.Overlay(t, tree, files), "-ldflags=-s", "-o", dir, "./cmd/lockkeeper", "./cmd/driver")
 	if err != nil {

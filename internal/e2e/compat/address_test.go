@@ -39,7 +39,7 @@ func killAt(t *testing.T, m *clustertest.Member, message string) {
 // the old or the new address, and keeps its hold. The last release opens its data, and joins it.
 func TestMemberKilledDuringItsChangeOfAddressStartsAgain(t *testing.T) {
 	t.Parallel()
-	release := buildtest.ReleaseAt(t, buildtest.Last).Binary
+	release := buildtest.Release(t).Binary
 	steps := []struct{ name, message string }{
 		{"before its checks", "msg=starting"},
 		{"with the address in its record", "starting an etcd server"},
@@ -91,21 +91,22 @@ func TestMemberKilledDuringItsChangeOfAddressStartsAgain(t *testing.T) {
 	}
 }
 
-// TestUpgradeStopsNoMemberAtAnotherAddress upgrades a member whose address has changed under the last version without a check.
+// TestUpgradeStopsNoMemberAtAnotherAddress upgrades a member whose peer address differs from the stored one. Its release
+// has neither checked nor recorded that address.
 func TestUpgradeStopsNoMemberAtAnotherAddress(t *testing.T) {
 	t.Parallel()
-	release := buildtest.ReleaseAt(t, buildtest.Ninth).Binary
-	c := clustertest.Start(t, 3, clustertest.Options{Binary: release})
-	old := c.Members[2]
-	old.Stop(t)
-	m := clustertest.NewMember(t, old.Name, "--data-dir", old.DataDir)
-	for _, binary := range []string{release, clustertest.Binary(t), clustertest.Binary(t)} {
-		m.SetBinary(binary)
+	c := unpackFixture(t, "0.2.0", lagging).prepareMembers(t)
+	m := c.Members[2]
+	m.AddFlags("--peer-listen", strings.Replace(m.Peer, ":2380", ":2381", 1), "--initial-cluster=")
+	for _, other := range c.Others(m) {
+		other.Restart(t)
+	}
+	for range 2 {
 		m.Restart(t)
 		c.WaitReady(t, m)
 		m.Stop(t)
 	}
-	if log := m.Log(t); strings.Count(log, "at another peer address") != 1 || !strings.Contains(log, "stored=http://"+old.Peer) {
+	if log := m.Log(t); strings.Count(log, "at another peer address") != 1 || !strings.Contains(log, "stored=http://"+m.Peer) {
 		t.Errorf("want one warning with the stored address:\n%s", log)
 	}
 }

@@ -89,12 +89,10 @@ func missingFields(at string, old, now any) (missing []string) {
 // manFlag matches a flag in a man page: its names, and the type of its value if it has one.
 var manFlag = regexp.MustCompile(`(?m)^\\fB(.*?)\\fR( \\fI.*\\fR)?$`)
 
-// TestCommandsAndFlagsRemain compares the man pages of all commands with those of the releases.
+// TestCommandsAndFlagsRemain compares the man pages of all commands with those of the last release.
 func TestCommandsAndFlagsRemain(t *testing.T) {
-	forReleases(t, firstAndLast, testCommandsAndFlagsRemain)
-}
-
-func testCommandsAndFlagsRemain(t *testing.T, r *buildtest.Version) {
+	t.Parallel()
+	r := buildtest.Release(t)
 	dirs := []string{t.TempDir(), t.TempDir()}
 	for i, binary := range []string{r.Binary, clustertest.Binary(t)} {
 		if err := buildtest.Run(".", binary, "man", dirs[i]); err != nil {
@@ -135,13 +133,11 @@ func testCommandsAndFlagsRemain(t *testing.T, r *buildtest.Version) {
 	}
 }
 
-// TestReleasedSettingsRemain starts this version with every setting of a release: once as a configuration
+// TestReleasedSettingsRemain starts this version with every setting of the last release: once as a configuration
 // file, and once as environment variables.
 func TestReleasedSettingsRemain(t *testing.T) {
-	forReleases(t, firstAndLast, testReleasedSettingsRemain)
-}
-
-func testReleasedSettingsRemain(t *testing.T, r *buildtest.Version) {
+	t.Parallel()
+	r := buildtest.Release(t)
 	printed, err := exec.CommandContext(t.Context(), r.Binary, "serve", "--print-config").Output()
 	if err != nil {
 		t.Fatal(err)

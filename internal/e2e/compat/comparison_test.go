@@ -14,10 +14,10 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
-// Members up to 0.6.0 ask for hashes, and compute them, in another way. Only both other members together outvote the damaged one.
+// Only both other members together, one of each version, outvote the damaged one.
 func TestBackupFindsDifferentDataAmongBothVersions(t *testing.T) {
 	t.Parallel()
-	old, current := buildtest.ReleaseAt(t, buildtest.Sixth).Binary, clustertest.Binary(t)
+	old, current := buildtest.Release(t).Binary, clustertest.Binary(t)
 	for name, binary := range map[string]string{"at an old member": old, "at a current member": current} {
 		t.Run(name, func(t *testing.T) {
 			c := clustertest.Start(t, 3, clustertest.Options{Binary: binary})

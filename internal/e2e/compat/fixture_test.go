@@ -14,6 +14,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
+	"github.com/lockkeeper/lockkeeper/store/record"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 	"github.com/lockkeeper/lockkeeper/zkapi/zktest"
 )
@@ -110,6 +111,27 @@ func (f *fixture) prepareMembers(t *testing.T, flags ...string) *clustertest.Clu
 	return clustertest.Prepare(t, 3, o)
 }
 
+// restore lets a binary restore a snapshot, and returns the new member without starting it. The member keeps all sessions.
+func restore(t *testing.T, binary, snapshot string) *clustertest.Member {
+	t.Helper()
+	m := clustertest.NewMember(t, "restored", longSessions...)
+	result := clustertest.NewCluster().RunBinary(t, binary, "snapshot", "restore", snapshot, "--wait=0",
+		"--name", m.Name, "--data-dir", m.DataDir, "--peer-listen", m.Peer)
+	if result.Code != 0 {
+		t.Fatalf("restore the snapshot: %+v", result)
+	}
+	return m
+}
+
+// startAlone starts a cluster's only member, and waits until it is ready.
+func startAlone(t *testing.T, m *clustertest.Member) *clustertest.Cluster {
+	t.Helper()
+	c := clustertest.NewCluster(m)
+	m.Restart(t)
+	c.WaitReady(t, m)
+	return c
+}
+
 // only returns a view of a cluster whose clients use only the given members.
 func only(c *clustertest.Cluster, members ...*clustertest.Member) *clustertest.Cluster {
 	view := *c
@@ -121,6 +143,9 @@ func only(c *clustertest.Cluster, members ...*clustertest.Member) *clustertest.C
 func (f *fixture) checkUnchanged(t *testing.T, c *clustertest.Cluster) {
 	t.Helper()
 	for _, m := range c.Members {
+		if format := c.Metric(t, m, "lockkeeper_store_format"); format != float64(record.NewestFormat) {
+			t.Errorf("%s is ready with storage format %v; want %d", m.Name, format, record.NewestFormat)
+		}
 		one := only(c, m)
 		zookeeper := dialZooKeeper(t, one)
 		f.Stored.checkUnchanged(t, one, zookeeper)
@@ -170,7 +195,9 @@ func (f *fixture) checkCredentials(t *testing.T, c *clustertest.Cluster) {
 	}
 }
 
-func adminSocket(m *clustertest.Member) string { return "unix:" + filepath.Join(m.DataDir, "admin.sock") }
+func adminSocket(m *clustertest.Member) string {
+	return "unix:" + filepath.Join(m.DataDir, "admin.sock")
+}
 
 // listAccounts returns the output of 'account list --json' of a binary at a member.
 func listAccounts(t *testing.T, c *clustertest.Cluster, m *clustertest.Member, binary string) (accounts any) {

@@ -48,7 +48,7 @@ func TestGraceAtReleasedMembers(t *testing.T) {
 			return driverHolder(t, startDriver(t, name, command, "LOCKKEEPER_ENDPOINTS="+endpoint))
 		}
 	}
-	checkGrace(t, buildtest.ReleaseAt(t, buildtest.Last).Binary, holders)
+	checkGrace(t, buildtest.Release(t).Binary, holders)
 }
 
 // TestGraceOfTheSidecar checks the same for the sidecar, which needs members of this version.

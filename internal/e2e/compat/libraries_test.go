@@ -33,9 +33,9 @@ type library struct {
 
 // TestReleasedLibraries checks that this version's clients for Python, TypeScript and Java have all public names of
 // the released ones, and that the released ones work with a member of this version.
-func TestReleasedLibraries(t *testing.T) { forReleases(t, withClients, testReleasedLibraries) }
-
-func testReleasedLibraries(t *testing.T, r *buildtest.Version) {
+func TestReleasedLibraries(t *testing.T) {
+	t.Parallel()
+	r := buildtest.Release(t)
 	drivers := map[string][]string{}
 	for language, build := range map[string]func(*testing.T, string) library{
 		"Python": buildPython, "TypeScript": buildTypeScript, "Java": buildJava,

@@ -1,8 +1,7 @@
 //go:build linux
 
-// Package compat checks that this version is compatible with the release. It opens the release's data,
-// and its members work together with those of the release. Programs, commands and configurations that were
-// written for the release still work.
+// Package compat checks that this version is compatible with the releases. It opens the data of each, and its members work
+// together with those of the last. Programs, commands and configurations that were written for the last release still work.
 package compat
 
 import (

@@ -20,7 +20,7 @@ import (
 // members of both versions. The sidecar has the version of its member.
 func TestReleasedManualWorks(t *testing.T) {
 	t.Parallel()
-	r := buildtest.ReleaseAt(t, buildtest.Last)
+	r := buildtest.Release(t)
 	p := newProject(t, filepath.Join(r.Tree, "docs"))
 	for version, binary := range map[string]string{"released members": r.Binary, "current members": clustertest.Binary(t)} {
 		t.Run("tests with "+version, func(t *testing.T) { p.runTests(t, binary) })

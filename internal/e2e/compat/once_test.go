@@ -12,20 +12,16 @@ import (
 
 // TestBothVersionsShareAJob runs 'lockkeeper once' of the release and of this version in turn, at a member of each.
 func TestBothVersionsShareAJob(t *testing.T) {
-	forReleases(t, withJobs, func(t *testing.T, r *buildtest.Version) {
-		t.Run("at a member of the release", func(t *testing.T) { testBothVersionsShareAJob(t, r.Binary, r.Binary) })
-		t.Run("at a member of this version", func(t *testing.T) { testBothVersionsShareAJob(t, r.Binary, clustertest.Binary(t)) })
-	})
+	t.Parallel()
+	r := buildtest.Release(t)
+	t.Run("at a member of the release", func(t *testing.T) { testBothVersionsShareAJob(t, r.Binary, r.Binary) })
+	t.Run("at a member of this version", func(t *testing.T) { testBothVersionsShareAJob(t, r.Binary, clustertest.Binary(t)) })
 }
 
 func testBothVersionsShareAJob(t *testing.T, released, member string) {
 	c := clustertest.Start(t, 1, clustertest.Options{Binary: member})
 	current := clustertest.Binary(t)
 	const once = "once job --gap 1h --timeout 1m --ttl 1m "
-	recorded := "succeeded" // of the release's run
-	if released == buildtest.ReleaseAt(t, buildtest.Third).Binary {
-		recorded = "has no known result" // 0.3.0 records none
-	}
 	for i, step := range []struct {
 		binary, line string
 		code         int
@@ -39,7 +35,7 @@ func testBothVersionsShareAJob(t *testing.T, released, member string) {
 		{current, "once job --reset --timeout 1m", 0, "is reset"},
 		{released, once + "-- echo working", 0, "working"},
 		{current, once + "-- false", 0, "is skipped"},
-		{current, "inspect job --timeout 1m", 3, recorded},
+		{current, "inspect job --timeout 1m", 3, "succeeded"},
 		{current, "once job --reset --timeout 1m", 0, "is reset"},
 		{current, once + "--retry-failed -- false", 1, ""},
 		{current, "inspect job --timeout 1m", 3, "failed with exit code 1"},

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -73,20 +72,10 @@ func queuedLocks() []queuedLock {
 	}
 }
 
-// Members of this version give the waiter only two seconds to come back.
-func TestTimedWaiterKeepsItsPlace(t *testing.T) { testWaiterKeepsItsPlace(t, clustertest.Binary(t)) }
-
-func TestWaiterKeepsItsPlaceAtOlderMembers(t *testing.T) {
-	t.Parallel()
-	for _, commit := range []string{buildtest.Second, buildtest.Third} {
-		t.Run(commit[:7], func(t *testing.T) { testWaiterKeepsItsPlace(t, buildtest.ReleaseAt(t, commit).Binary) })
-	}
-}
-
-// testWaiterKeepsItsPlace cuts the connection of the first of two waiters, and then kills the leader. That waiter still
-// gets each lock first.
-func testWaiterKeepsItsPlace(t *testing.T, binary string) {
-	cluster := clustertest.Start(t, 3, clustertest.Options{Binary: binary})
+// TestTimedWaiterKeepsItsPlace cuts the connection of the first of two waiters, and then kills the leader. That waiter still
+// gets each lock first. Members give it only two seconds to come back.
+func TestTimedWaiterKeepsItsPlace(t *testing.T) {
+	cluster := clustertest.Start(t, 3, clustertest.Options{})
 	ctx, cancel := context.WithTimeout(t.Context(), 2*clustertest.WaitTimeout)
 	var wg sync.WaitGroup
 	defer wg.Wait()

@@ -26,7 +26,7 @@ const upgradeAdvice = "upgrade the members before the sidecars"
 func TestReleasedSidecarWorksAtCurrentMembers(t *testing.T) {
 	t.Parallel()
 	c := clustertest.Start(t, 1, clustertest.Options{})
-	h := sidecarHolder(t, buildtest.ReleaseAt(t, buildtest.Last).Binary, c.Members[0].URL())
+	h := sidecarHolder(t, buildtest.Release(t).Binary, c.Members[0].URL())
 	h.lock("released")
 	h.release()
 	succeed(t, c, "released", 0)
@@ -35,10 +35,26 @@ func TestReleasedSidecarWorksAtCurrentMembers(t *testing.T) {
 	succeed(t, c, "interrupted", time.Minute)
 }
 
+// TestMemberChecksLockDelayBeforeDeadlock sends the request with which a sidecar probes the limit of lock-delays. Its invalid
+// deadlock mode keeps it from acquiring, and the field of the refusal shows whether the lock-delay is allowed.
+func TestMemberChecksLockDelayBeforeDeadlock(t *testing.T) {
+	t.Parallel()
+	m := clustertest.Start(t, 1, clustertest.Options{Flags: []string{"--max-lock-delay", "10s"}}).Members[0]
+	for _, path := range []string{"/v1/locks/probed/acquire", "/v1/elections/probed/campaign"} {
+		for delay, field := range map[string]string{"10s": "deadlock", "11s": "lock_delay"} {
+			url := m.URL() + path + "?deadlock=invalid&lock_delay=" + delay
+			resp := httpcall.MustSend(t, httpcall.Request{Method: http.MethodPost, URL: url})
+			if !strings.Contains(string(resp.Body), fmt.Sprintf(`"field":%q`, field)) {
+				t.Errorf("%s with a lock-delay of %s gets %d %s; want a refusal of %s", path, delay, resp.StatusCode, resp.Body, field)
+			}
+		}
+	}
+}
+
 // A sidecar cannot release a lock at a member of 0.11.0, so it must not open or renew a session there.
 func TestSidecarLeavesMembersThatCannotServeIt(t *testing.T) {
 	t.Parallel()
-	released := buildtest.ReleaseAt(t, buildtest.Eleventh).Binary
+	released := buildtest.Release(t).Binary
 	c := clustertest.Start(t, 3, clustertest.Options{Binary: released})
 	direct := c.Client(clustertest.ClientOptions{})
 	defer direct.Close()

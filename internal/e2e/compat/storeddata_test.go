@@ -96,20 +96,15 @@ func storeData(t *testing.T, c *clustertest.Cluster, zookeeper *zk.Conn) *stored
 	for path := range stored.Resources {
 		stored.Resources[path] = readResource(t, client, path)
 	}
-	stored.ignoreSessionFields("keepalive_age_ms", "keepalive_unknown", "expires_in_ms") // only the leader's memory has these
-	createZnodes(t, zookeeper)
-	stored.Znodes = readZnodes(t, zookeeper)
-	return stored
-}
-
-// ignoreSessionFields excludes fields of the sessions from later comparisons.
-func (s *storedData) ignoreSessionFields(names ...string) {
-	for _, id := range []string{s.Holder, s.Waiter} {
-		session, _ := s.Resources["/v1/sessions/"+id].(fields)
-		for _, name := range names {
+	for _, id := range []string{stored.Holder, stored.Waiter} {
+		session, _ := stored.Resources["/v1/sessions/"+id].(fields)
+		for _, name := range []string{"keepalive_age_ms", "keepalive_unknown", "expires_in_ms"} { // only the leader's memory has these
 			delete(session, name)
 		}
 	}
+	createZnodes(t, zookeeper)
+	stored.Znodes = readZnodes(t, zookeeper)
+	return stored
 }
 
 // readResource returns a REST resource from a linearizable read.

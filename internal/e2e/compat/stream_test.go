@@ -12,11 +12,11 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
 )
 
-// TestStreamMessagesRemain compares the protocol buffers of the stream with those of the releases. Each
+// TestStreamMessagesRemain compares the protocol buffers of the stream with those of the last release. Each
 // message, field and enum value must still exist with the same number and type.
-func TestStreamMessagesRemain(t *testing.T) { forReleases(t, firstAndLast, testStreamMessagesRemain) }
-
-func testStreamMessagesRemain(t *testing.T, r *buildtest.Version) {
+func TestStreamMessagesRemain(t *testing.T) {
+	t.Parallel()
+	r := buildtest.Release(t)
 	old, now := parseStream(t, r.Tree), parseStream(t, sourceTree)
 	for i := range old.Enums().Len() {
 		enum := old.Enums().Get(i)

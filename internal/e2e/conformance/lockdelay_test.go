@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
@@ -93,15 +92,13 @@ func (s *scene) isResting(c command) bool {
 	return len(holders) > 0 && holders[0].State == "resting"
 }
 
-// refusedLockDelay uses a member of 0.6.0, which has a lock-delay only for locks.
+// refusedLockDelay asks for a lock-delay above the member's limit.
 func refusedLockDelay(s *scene) {
 	eachClient(func(s *scene, c client) {
 		d, e := s.start(c, longTTL), election()
-		got := d.send(e.delayed(time.Second)).fails("other")
-		if !strings.Contains(got.Message, "lock_delay") || !strings.Contains(got.Message, "upgrade") || strings.Contains(got.Message, "leave") {
-			s.t.Errorf("%s reports %s; want the refusal of lock_delay, and the advice to upgrade", c.name, got)
+		if got := d.send(e.delayed(2 * time.Second)).fails("other"); !strings.Contains(got.Message, "lock_delay") {
+			s.t.Errorf("%s reports %s; want the refusal of lock_delay", c.name, got)
 		}
-		d.hold(e)
-		d.hold(lock().delayed(time.Second))
-	})(s.withOwnCluster(1, clustertest.Options{Binary: buildtest.ReleaseAt(s.t, buildtest.Sixth).Binary}))
+		d.hold(e.delayed(time.Second))
+	})(s.withOwnCluster(1, clustertest.Options{Flags: []string{"--max-lock-delay=1s"}}))
 }

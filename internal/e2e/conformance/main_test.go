@@ -93,7 +93,7 @@ func TestScenarios(t *testing.T) {
 		{"70 the timeout doubles after a timeout", eachClient(doubledTimeout)},
 		{"71 a session that opens too late is replaced", eachClient(lateOpen)},
 		{"72 only an expiry starts a lock-delay", eachClient(lockDelays)},
-		{"73 an older member's refusal of a lock-delay is reported", refusedLockDelay},
+		{"73 a member's refusal of a lock-delay is reported", refusedLockDelay},
 		{"74 a client that has lost its hold does not skip the lock-delay", eachClient(recoveredLeader)},
 		{"75 the oldest wait gets the next free slot", oldestWaitFirst},
 		{"76 a crowd leaves a slot to another lock", sharedSlots},

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
@@ -46,35 +45,25 @@ func TestKilledLeaderIsReplacedBeforeTheTimeout(t *testing.T) {
 }
 
 // TestMistakenFollowerChangesNoLeader has a firewall refuse one follower's connections to a leader that runs. When that
-// leader is killed, the follower does not keep a member of 0.4.0 from electing another.
+// leader is killed, the follower does not keep the other follower from electing a new one.
 func TestMistakenFollowerChangesNoLeader(t *testing.T) {
-	for name, commit := range map[string]string{"equal members": "", "beside 0.4.0": buildtest.Fourth} {
-		t.Run(name, func(t *testing.T) {
-			runParallel(t, lightLoad)
-			c, network := startWithLeader(t)
-			leader, mistaken, other := c.Members[0], c.Members[1], c.Members[2]
-			if commit != "" {
-				other.Stop(t)
-				other.SetBinary(buildtest.ReleaseAt(t, commit).Binary)
-				other.Restart(t)
-				c.WaitReady(t, other)
-			}
-			epoch := writeAt(t, c, mistaken)
-			heal := reject(t, network, 1, "tcp dport 2379", "tcp dport 2380 tcp flags syn")
-			clustertest.Eventually(t, clustertest.WaitTimeout, "the follower asks for votes", func() bool {
-				return strings.Contains(mistaken.Log(t), refusedMessage)
-			})
-			clustertest.Sleep(t, 500*time.Millisecond) // several turns
-			writeAt(t, c, other)
-			heal()
-			if now := writeAt(t, c, mistaken); now != epoch {
-				t.Fatalf("the epoch has changed from %d to %d", epoch, now)
-			}
-			leader.Kill(t)
-			writeAt(t, c, mistaken)
-			writeAt(t, c, other)
-		})
+	runParallel(t, lightLoad)
+	c, network := startWithLeader(t)
+	leader, mistaken, other := c.Members[0], c.Members[1], c.Members[2]
+	epoch := writeAt(t, c, mistaken)
+	heal := reject(t, network, 1, "tcp dport 2379", "tcp dport 2380 tcp flags syn")
+	clustertest.Eventually(t, clustertest.WaitTimeout, "the follower asks for votes", func() bool {
+		return strings.Contains(mistaken.Log(t), refusedMessage)
+	})
+	clustertest.Sleep(t, 500*time.Millisecond) // several turns
+	writeAt(t, c, other)
+	heal()
+	if now := writeAt(t, c, mistaken); now != epoch {
+		t.Fatalf("the epoch has changed from %d to %d", epoch, now)
 	}
+	leader.Kill(t)
+	writeAt(t, c, mistaken)
+	writeAt(t, c, other)
 }
 
 // TestResetsChangeNoLeader has a firewall reset the connections of both followers to the leader, also new ones once they are open.

@@ -5,11 +5,9 @@ package operations
 import (
 	"encoding/json"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 )
 
@@ -78,9 +76,5 @@ func TestDoctorNamesAFullDisk(t *testing.T) {
 	problems := doctorProblems(t, c, 1, "--timeout", "1m")
 	if !strings.Contains(strings.Join(problems["disk"], ""), "no space left") || problems["free disk"] == nil || problems["reach"] != nil {
 		t.Errorf("doctor reports %v; want problems of the disk, and none of the network", problems)
-	}
-	old := c.RunBinary(t, buildtest.ReleaseAt(t, buildtest.Eighth).Binary, "doctor", "--timeout", "1m")
-	if !regexp.MustCompile(`(?m)^disk +\S+ +problem`).MatchString(old.Out) {
-		t.Errorf("the doctor of 0.8.0 prints %s%s; want a problem of the disk", old.Out, old.Err)
 	}
 }

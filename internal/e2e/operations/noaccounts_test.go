@@ -17,7 +17,7 @@ func TestUpgradeOfMembersWithoutAccounts(t *testing.T) {
 	t.Parallel()
 	skiptest.RequirePrograms(t, "curl", "jq")
 	g := &growth{site: newSite(t)}
-	released := buildtest.ReleaseAt(t, buildtest.Eleventh).Binary
+	released := buildtest.Release(t).Binary
 	setUp := readSection(t, "security.md", "A new cluster")
 	step := readSection(t, "../CHANGELOG.md", "Upgrading to 0.12.0").code("insecure-no-accounts:")
 	g.installCertificates(readSection(t, "members.md", "From one member to three"))

@@ -131,14 +131,6 @@ func (s *suite) restartAgain(t *testing.T) {
 	for _, m := range s.crashed {
 		s.report.logf(t, "restart %s again after its crash", m.Name)
 		m.Stop(t)
-		if slices.Contains(s.outdated, m) { // 0.4.0 does not start beside the copy of a repaired log
-			copies, _ := filepath.Glob(filepath.Join(m.DataDir, "member", "wal", "*.broken")) // the pattern is valid
-			for _, name := range copies {
-				if err := os.Remove(name); err != nil {
-					t.Fatal(err)
-				}
-			}
-		}
 		m.Restart(t)
 		s.cluster.WaitReady(t, s.cluster.Members...)
 	}

@@ -67,19 +67,8 @@ var combinableSickKinds = []kind{powerCut, fullLogPipe, frozenDisk}
 // A release is a released version.
 type release struct{ version, commit string }
 
-var releases = []release{
-	{"0.1.0", buildtest.First},
-	{"0.2.0", buildtest.Second},
-	{"0.3.0", buildtest.Third},
-	{"0.4.0", buildtest.Fourth},
-	{"0.5.0", buildtest.Fifth},
-	{"0.6.0", buildtest.Sixth},
-	{"0.7.0", buildtest.Seventh},
-	{"0.8.0", buildtest.Eighth},
-	{"0.9.0", buildtest.Ninth},
-	{"0.10.0", buildtest.Tenth},
-	{"0.11.0", buildtest.Eleventh},
-}
+// releases are the versions from which members upgrade one by one.
+var releases = []release{{"0.11.0", buildtest.Last}}
 
 // A fault is one fault of one member.
 type fault struct {
@@ -136,7 +125,7 @@ type plan struct {
 }
 
 // round derives a round from the seed. It has each kind of fault at least once. In a full run of the workload
-// "protocols", shorter rounds follow it, one for the upgrade from each release.
+// "protocols", a shorter round follows it, with the upgrade from the last release.
 func (p plan) round(number int) round {
 	random := rand.New(rand.NewPCG(p.seed, uint64(number*p.members)))
 	shuffled := func(lists ...[]kind) []kind {

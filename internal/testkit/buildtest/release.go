@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package buildtest builds programs for tests: the released versions of Lockkeeper, from the repository's history,
+// Package buildtest builds programs for tests: the last release of Lockkeeper, from the repository's history,
 // and versions with changed files.
 package buildtest
 
@@ -17,23 +17,8 @@ import (
 	"testing"
 )
 
-// The commits of the released versions. All later versions must open their data.
-const (
-	First    = "14a4f6037c3999421b7244ab8296b62dc400bda9" // 0.1.0, storage format 1
-	Second   = "91e89943378c06de7cf36b76e91572c1955e5096" // 0.2.0, storage format 2
-	Third    = "f23b8026ce3edbdfa447993d36f9e4089ec804d8" // 0.3.0, storage format 3
-	Fourth   = "18a920764ef5db9aa0686fa233b04cfb97a6da91" // 0.4.0, storage format 3
-	Fifth    = "6f9e6dbd4e6ebe0997130da0a4ddd0ab86247e9d" // 0.5.0, storage format 3
-	Sixth    = "9e98922946a98215cf7949e68ba6c289a8f0cd32" // 0.6.0, storage format 3
-	Seventh  = "12ab8d40b16031f73554b1a3486144742cd67226" // 0.7.0, storage format 3
-	Eighth   = "3fb6b6649713dad751216369459894a238b6e058" // 0.8.0, storage format 3
-	Ninth    = "474d70993a4f2865136abdb510ebc5e60c68fb26" // 0.9.0, storage format 3
-	Tenth    = "84649077b6db7b83450a20f3283cbe4323b1c026" // 0.10.0, storage format 3
-	Eleventh = "016ff8af7c711fd4bc3245765e1dc1787b7ac73b" // 0.11.0, storage format 3
-)
-
-// Last is the commit of the newest release.
-const Last = Eleventh
+// Last is the commit of the last release, 0.11.0. Tests build no earlier release: internal/e2e/compat has their data as fixtures.
+const Last = "016ff8af7c711fd4bc3245765e1dc1787b7ac73b"
 
 // A Version is the source tree of a released version and the binary built from it.
 type Version struct {
@@ -44,10 +29,10 @@ type Version struct {
 // building keeps the tests of a process from building the same thing at once.
 var building sync.Mutex
 
-// Release returns the first released version.
+// Release returns the last release.
 func Release(tb testing.TB) *Version {
 	tb.Helper()
-	return ReleaseAt(tb, First)
+	return ReleaseAt(tb, Last)
 }
 
 // ReleaseAt returns a released version. It builds the binary beside the source tree, unless an earlier call has.
@@ -61,11 +46,11 @@ func ReleaseAt(tb testing.TB, commit string) *Version {
 	return r
 }
 
-// Stamped returns the binary of a released commit that reports the given version, such as "v0.10.0". Tests use it in place of
+// Stamped returns a binary of the last release that reports another version, such as "v0.10.0". Tests use it in place of
 // a member of that version.
-func Stamped(tb testing.TB, commit, version string) (binary string) {
+func Stamped(tb testing.TB, version string) (binary string) {
 	tb.Helper()
-	tree := Tree(tb, commit)
+	tree := Tree(tb, Last)
 	binary = filepath.Join(filepath.Dir(tree), "lockkeeper-"+version)
 	build := func(output string) error {
 		return Run(tree, "go", "build", "-ldflags=-s -w -X main.version="+version, "-o", output, "./cmd/lockkeeper")
