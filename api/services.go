@@ -58,6 +58,7 @@ type Sessions interface {
 	// Close closes a session. owner is the caller's connection: if the session is not attached to it, the error is
 	// [znode.ErrSessionMoved]. A zero owner skips this check.
 	Close(ctx context.Context, id lease.ID, owner znode.Owner) (revision int64, err error)
+	ForceClose(ctx context.Context, id lease.ID) (revision int64, err error)
 	// GetLocal returns a session from this member's tree, without waiting.
 	GetLocal(id lease.ID) (s lease.Session, revision int64, ok bool)
 	// Lost returns the [*lease.LostError] for a session that has ended. It is never nil.

@@ -16,8 +16,8 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/health"
 	"github.com/lockkeeper/lockkeeper/internal/share"
-	"github.com/lockkeeper/lockkeeper/internal/stall"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/streamapi"
@@ -98,7 +98,7 @@ func (c *call) run() error {
 		return errNotCarried
 	}
 	if c.route.skipsCatchUp && c.route.class != exempt && c.api.cfg.Health().Stalled { // it would block, or show an old leader
-		return stall.ErrStalled
+		return health.ErrStalled
 	}
 	if err := c.identifyClient(); err != nil {
 		return err

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/lockkeeper/lockkeeper/internal/stall"
+	"github.com/lockkeeper/lockkeeper/internal/health"
 )
 
 // errWaitEnded answers a wait that Disconnect has ended. It has the code of a shutdown, because the same rules apply: a
 // waiter keeps its place if its client repeats the request at another member.
-var errWaitEnded = fmt.Errorf("%w, and has ended the wait; repeat the request at another member", stall.ErrStalled)
+var errWaitEnded = fmt.Errorf("%w, and has ended the wait; repeat the request at another member", health.ErrStalled)
 
 // A waitScope ends a set of waits and event streams.
 type waitScope struct {

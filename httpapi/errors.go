@@ -10,8 +10,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/election"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/behind"
-	"github.com/lockkeeper/lockkeeper/internal/stall"
+	"github.com/lockkeeper/lockkeeper/internal/health"
 	"github.com/lockkeeper/lockkeeper/internal/stored"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
@@ -92,8 +91,8 @@ var problems = []problem{
 	{lock.ErrSubscriptionEnded, http.StatusServiceUnavailable, wire.CodeShuttingDown, "This member is shutting down", true},
 	{store.ErrUncertain, http.StatusServiceUnavailable, wire.CodeUncertain, "The outcome is unknown", true},
 	{errWaitEnded, http.StatusServiceUnavailable, wire.CodeShuttingDown, "This member makes no progress", true},
-	{stall.ErrStalled, http.StatusServiceUnavailable, wire.CodeUnavailable, "This member makes no progress; nothing was done", true},
-	{behind.ErrRevision, http.StatusServiceUnavailable, wire.CodeUnavailable, "This member has not reached the revision", true},
+	{health.ErrStalled, http.StatusServiceUnavailable, wire.CodeUnavailable, "This member makes no progress; nothing was done", true},
+	{store.ErrRevision, http.StatusServiceUnavailable, wire.CodeUnavailable, "This member has not reached the revision", true},
 	{store.ErrUnavailable, http.StatusServiceUnavailable, wire.CodeUnavailable, "There is no quorum; nothing was done", true},
 	{store.ErrClosed, http.StatusServiceUnavailable, wire.CodeShuttingDown, "This member is shutting down", true},
 	{znode.ErrFull, http.StatusInsufficientStorage, wire.CodeStorageFull, "The storage is full", false},

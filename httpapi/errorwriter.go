@@ -7,9 +7,8 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/behind"
+	"github.com/lockkeeper/lockkeeper/internal/health"
 	"github.com/lockkeeper/lockkeeper/internal/redact"
-	"github.com/lockkeeper/lockkeeper/internal/stall"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/quorum"
@@ -88,7 +87,7 @@ func (c *call) writeError(err error) {
 	}
 	body := problemBody{Type: problemURN + p.code, Title: p.title, Status: p.status, Code: p.code, Detail: redact.Text(err.Error())}
 	body.addError(err)
-	if errors.Is(err, stall.ErrStalled) { // Config.Revision could block
+	if errors.Is(err, health.ErrStalled) { // Config.Revision could block
 		body.Revision = c.api.cfg.Health().Revision
 	}
 	if body.Revision == 0 {
@@ -134,7 +133,7 @@ func (b *problemBody) addError(err error) {
 	if e, ok := errors.AsType[*fixError](err); ok {
 		b.Fix = new(redact.Text(e.fix))
 	}
-	if errors.Is(err, behind.ErrRevision) {
+	if errors.Is(err, store.ErrRevision) {
 		b.Fix = new("check that min_revision is from a response of this cluster; if it is, this member is slow or has no quorum, so ask another")
 	}
 	if e, ok := errors.AsType[*access.DeniedError](err); ok {

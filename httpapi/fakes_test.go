@@ -72,6 +72,8 @@ func (f *fakeSessions) Close(context.Context, lease.ID, znode.Owner) (int64, err
 	return 100, f.fail
 }
 
+func (f *fakeSessions) ForceClose(context.Context, lease.ID) (int64, error) { return 100, f.fail }
+
 func (f *fakeSessions) Attach(_ context.Context, id lease.ID, member uint64, _ time.Duration) (lease.KeepAliveResult, error) {
 	s := session7
 	s.ID, s.Owner = id, znode.Owner{Member: member, Generation: 4}

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/lockkeeper/lockkeeper/api"
-	"github.com/lockkeeper/lockkeeper/internal/forcedclose"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -161,20 +160,25 @@ func (c *call) closeSession() error {
 	if err := c.noFields(); err != nil {
 		return err
 	}
-	ctx := c.requestContext()
-	switch strings.ToLower(c.r.Header.Get(forcedclose.Header)) {
+	ctx, force := c.requestContext(), false
+	switch strings.ToLower(c.r.Header.Get(ForceCloseHeader)) {
 	case "true":
-		ctx = forcedclose.Mark(ctx)
+		force = true
 	case "", "false":
 	default:
-		return badInput(forcedclose.Header, "is not a boolean", "send true or false")
+		return badInput(ForceCloseHeader, "is not a boolean", "send true or false")
 	}
-	c.in.Force = forcedclose.IsMarked(ctx) || c.isOthersSession(id)      // only for the audit log
+	c.in.Force = force || c.isOthersSession(id)                          // only for the audit log
 	if err := api.AuthorizeSession(ctx, c.api.service, id); err != nil { // check first, because the request to close also counts as a keepalive
 		return err
 	}
-	// With the zero Owner, Close does not check which connection the session is attached to.
-	revision, err := c.api.cfg.Sessions.Close(ctx, id, znode.Owner{})
+	var revision int64
+	if force {
+		revision, err = c.api.cfg.Sessions.ForceClose(ctx, id)
+	} else {
+		// With the zero Owner, Close does not check which connection the session is attached to.
+		revision, err = c.api.cfg.Sessions.Close(ctx, id, znode.Owner{})
+	}
 	if err != nil {
 		return err
 	}
@@ -183,3 +187,6 @@ func (c *call) closeSession() error {
 
 // noFields returns an error if the request has any fields, in its query or body.
 func (c *call) noFields() error { return c.readInput(0) }
+
+// ForceCloseHeader, with the value "true", makes the holds of a session that a request closes count as lost.
+const ForceCloseHeader = "Lockkeeper-Force-Close"

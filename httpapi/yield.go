@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/internal/stall"
+	"github.com/lockkeeper/lockkeeper/internal/health"
 )
 
 const (
@@ -20,7 +20,7 @@ const (
 	movingTime = 3 * time.Second
 )
 
-var errClientsAreMoving = fmt.Errorf("%w: its disk is slow; connect to another member, or try again", stall.ErrStalled)
+var errClientsAreMoving = fmt.Errorf("%w: its disk is slow; connect to another member, or try again", health.ErrStalled)
 
 // SendStreamsAway is DisconnectStreams for a member with a slow disk, whose clients should not come back at once.
 func (a *API) SendStreamsAway() {

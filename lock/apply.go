@@ -5,7 +5,6 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/attempt"
 	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/internal/forcedclose"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
@@ -145,7 +144,7 @@ func (l *Locker) recordEnd(c *znode.Change, n *znode.Node) (session lease.ID, ki
 
 // notifyLost notifies all subscribers of a lost hold of the lock or semaphore at path.
 func (l *Locker) notifyLost(path string, session lease.ID, c *znode.Change, n *znode.Node, cause string) {
-	if c.Session == session && c.Note == forcedclose.Note {
+	if c.Session == session && c.Note == znode.ForcedCloseNote {
 		return // the client is notified of the session's end, and reports its holds as lost with the cause "closed"
 	}
 	for _, sub := range l.subscribers {
@@ -189,7 +188,7 @@ func howEnded(c *znode.Change, session lease.ID) (EventKind, string) {
 	switch {
 	case c.Expired:
 		return EventLost, "expired"
-	case c.Session == session && c.Note != attempt.ForeignNote && c.Note != forcedclose.Note:
+	case c.Session == session && c.Note != attempt.ForeignNote && c.Note != znode.ForcedCloseNote:
 		return EventReleased, ""
 	case c.Note != "" || c.Session == 0: // a forced release belongs to no session
 		return EventLost, "forced"

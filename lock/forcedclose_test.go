@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/forcedclose"
 	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/znode"
@@ -38,11 +37,14 @@ func TestOnlyAForcedCloseLosesTheHoldsOfASession(t *testing.T) {
 			}
 			membertest.CheckError(t, "a release before the close", release(holds[0]), nil)
 
-			closeCtx, want := ctx, error(nil)
+			var want, err error
 			if tt.forced {
-				closeCtx, want = forcedclose.Mark(ctx), lock.ErrHoldLost
+				want = lock.ErrHoldLost
+				_, err = m.Sessions.ForceClose(ctx, session)
+			} else {
+				_, err = m.Sessions.Close(ctx, session, znode.Owner{})
 			}
-			if _, err := m.Sessions.Close(closeCtx, session, znode.Owner{}); err != nil {
+			if err != nil {
 				t.Fatal(err)
 			}
 

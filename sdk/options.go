@@ -32,26 +32,27 @@ type Option func(*config)
 
 // A config is the result of the options.
 type config struct {
-	session        sessionConfig
-	ttlMax         time.Duration // 0: TTLs do not grow
-	owner          string
-	program        string // see WithProgram
-	log            *slog.Logger
-	waitLog        *slog.Logger // for waits and failures that would otherwise have no sign
-	lockOptions    []LockOption // applied before a lock's own options
-	http           *http.Client // nil: the default
-	files          memberhttp.Files
-	maxPending     int
-	maxUnsent      int // bytes
-	maxSessions    int
-	redialMin      time.Duration
-	redialMax      time.Duration
-	requestTimeout time.Duration
-	eventBuffer    int
-	eager          bool                  // see WithEagerRenewal
-	onConnect      func(endpoint string) // nil: none
-	forwarding     *restframe.Forwarding // nil: the client is not a sidecar's
-	dialer         *memberhttp.Dialer    // of the default HTTP client; nil: that is not in use
+	session         sessionConfig
+	ttlMax          time.Duration // 0: TTLs do not grow
+	owner           string
+	program         string // see WithProgram
+	log             *slog.Logger
+	waitLog         *slog.Logger // for waits and failures that would otherwise have no sign
+	lockOptions     []LockOption // applied before a lock's own options
+	http            *http.Client // nil: the default
+	files           memberhttp.Files
+	maxPending      int
+	maxUnsent       int // bytes
+	maxSessions     int
+	redialMin       time.Duration
+	redialMax       time.Duration
+	requestTimeout  time.Duration
+	eventBuffer     int
+	eager           bool                  // see WithEagerRenewal
+	expiryAfterLoss bool                  // see WithExpiryAfterLoss
+	onConnect       func(endpoint string) // nil: none
+	forwarding      *restframe.Forwarding // nil: the client is not a sidecar's
+	dialer          *memberhttp.Dialer    // of the default HTTP client; nil: that is not in use
 
 	dial  dialer               // replaced in tests
 	clock func() time.Duration // time since a fixed moment, including time for which the machine was suspended; replaced in tests
@@ -221,3 +222,7 @@ func WithRequestTimeout(d time.Duration) Option { return func(c *config) { c.req
 // WithEventBuffer sets how many unread events a [Subscription] keeps. If there are more, the subscription
 // ends with [ErrTooSlow]. The default is [DefaultEventBuffer].
 func WithEventBuffer(n int) Option { return func(c *config) { c.eventBuffer = n } }
+
+// WithExpiryAfterLoss makes the client leave a lost session to its expiry if one of its holds has a lock-delay. Use it if
+// an Unlock does not show that the work has stopped, for example because a child process does the work.
+func WithExpiryAfterLoss() Option { return func(c *config) { c.expiryAfterLoss = true } }

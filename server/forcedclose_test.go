@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/forcedclose"
+	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 func TestReleaseFailsAfterAnotherAccountHasClosedTheSession(t *testing.T) {
@@ -45,7 +45,7 @@ func TestReleaseFailsAfterAnotherAccountHasClosedTheSession(t *testing.T) {
 				{"DELETE", "/v1/tickets/" + ticket, ""},
 			} {
 				r := m.send(ann, request[0], request[1], request[2])
-				lost := r["code"] == "hold_lost" && r["cause"] == "forced" && r["reason"] == forcedclose.Note
+				lost := r["code"] == "hold_lost" && r["cause"] == "forced" && r["reason"] == znode.ForcedCloseNote
 				if lost != tt.lost || !lost && r["code"] != nil {
 					t.Errorf("%s: %v; want a loss: %v", request[1], r, tt.lost)
 				}

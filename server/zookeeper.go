@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/internal/defaults"
 	"github.com/lockkeeper/lockkeeper/internal/smallfile"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
@@ -70,8 +69,8 @@ func (z *ZooKeeper) validate(bad addProblem) {
 	requirePositive(bad, "zookeeper-max-auth-bytes", cmp.Or(z.MaxAuthBytes, zkapi.DefaultMaxAuth))
 	requirePositive(bad, "zookeeper-max-watch-bytes", cmp.Or(z.MaxWatchBytes, zkapi.DefaultMaxWatches))
 	requirePositive(bad, "zookeeper-max-total-watch-bytes", cmp.Or(z.MaxTotalWatchBytes, zkapi.DefaultMaxAllWatches))
-	if z.MaxBufferBytes > defaults.ZooKeeperBufferLimit {
-		bad("zookeeper-max-buffer-bytes", "%d is above the maximum of %d", z.MaxBufferBytes, defaults.ZooKeeperBufferLimit)
+	if z.MaxBufferBytes > zkapi.BufferLimit {
+		bad("zookeeper-max-buffer-bytes", "%d is above the maximum of %d", z.MaxBufferBytes, zkapi.BufferLimit)
 	}
 	if z.MaxClientCnxns < 0 {
 		bad("zookeeper-max-client-cnxns", "must not be negative; use 0 for no limit")

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/lockkeeper/lockkeeper/internal/behind"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -55,7 +54,7 @@ func (s *Store) WaitFresh(ctx context.Context, r Read) error {
 	}
 	err := s.WaitRevision(ctx, r.MinRevision)
 	if errors.Is(err, ErrUnavailable) {
-		return &behind.RevisionError{Revision: r.MinRevision, Err: err}
+		return &RevisionError{Revision: r.MinRevision, Err: err}
 	}
 	return err
 }

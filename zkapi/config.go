@@ -118,3 +118,7 @@ func (c *Config) setDefaults() {
 		c.Ensemble = func() Ensemble { return Ensemble{Mode: ModeStandalone, Voters: 1} }
 	}
 }
+
+// BufferLimit is the maximum of --zookeeper-max-buffer-bytes: the size of the largest request that always fits
+// into a batch of the store.
+const BufferLimit = 4 << 20

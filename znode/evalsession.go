@@ -4,7 +4,6 @@ import (
 	"iter"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/forcedclose"
 	"github.com/lockkeeper/lockkeeper/internal/rule"
 )
 
@@ -137,7 +136,7 @@ func (b *Batch) closeSession(op *Op) Code {
 		}
 	}
 	b.sessionID = id
-	b.endSession(s, op.Note == forcedclose.Note)
+	b.endSession(s, op.Note == ForcedCloseNote)
 	return OK
 }
 
@@ -248,7 +247,7 @@ func (b *Batch) endEphemeral(n *batchNode, forced bool) {
 	case b.needsLockDelay(parent, n):
 		b.startLockDelay(n)
 	case forced:
-		b.removeNode(parent, n, forcedclose.Note)
+		b.removeNode(parent, n, ForcedCloseNote)
 	default:
 		b.removeNode(parent, n, "")
 	}
@@ -280,3 +279,7 @@ func (b *Batch) startLockDelay(n *batchNode) {
 	n.Kind, n.Owner = TTL, 0
 	b.incrementVersion(DelayStarted, n)
 }
+
+// ForcedCloseNote marks the close of a session that its own client has not requested, and the deletions of its znodes.
+// Clients get it as the reason of the loss. It is in the log, so its text must not change.
+const ForcedCloseNote = "session closed by another client"

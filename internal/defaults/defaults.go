@@ -34,7 +34,3 @@ const (
 	MaxStreamUnsentBytes   = 4 << 20
 	StreamSilence          = 2 * time.Minute
 )
-
-// ZooKeeperBufferLimit is the maximum of --zookeeper-max-buffer-bytes: the size of the largest request that always fits
-// into a batch of the store.
-const ZooKeeperBufferLimit = 4 << 20

@@ -9,8 +9,6 @@ package health
 import (
 	"fmt"
 	"time"
-
-	"github.com/lockkeeper/lockkeeper/internal/stall"
 )
 
 const (
@@ -24,11 +22,11 @@ const (
 	missedSync = 2 * Interval
 )
 
-// Besides stall.ErrStalled, these are the causes for disconnecting clients.
+// Besides ErrStalled, these are the causes for disconnecting clients.
 var (
-	errBehind   = fmt.Errorf("%w: it does not get the leader's log", stall.ErrStalled)
-	errNoQuorum = fmt.Errorf("%w: it has no quorum", stall.ErrStalled)
-	errSlowDisk = fmt.Errorf("%w: its disk is slow", stall.ErrStalled)
+	errBehind   = fmt.Errorf("%w: it does not get the leader's log", ErrStalled)
+	errNoQuorum = fmt.Errorf("%w: it has no quorum", ErrStalled)
+	errSlowDisk = fmt.Errorf("%w: its disk is slow", ErrStalled)
 )
 
 // A Config has a member's fixed settings.
@@ -128,7 +126,7 @@ func Decide(cfg Config, s State, r Readings) (State, Verdict) {
 	v.Status, v.Behind = s.Status(r), s.log == behind
 	switch {
 	case s.stalled && !r.Alone: // the only member lets its clients wait
-		v.Reject = stall.ErrStalled
+		v.Reject = ErrStalled
 	case v.Behind:
 		v.Reject = errBehind
 	}
@@ -148,7 +146,7 @@ func (s *State) watchProgress(cfg Config, r Readings, v *Verdict) {
 	}
 	v.MuteIfBlocked = true
 	if !r.Alone {
-		v.Disconnect = Disconnect{Cause: stall.ErrStalled, Streams: true, Waits: true}
+		v.Disconnect = Disconnect{Cause: ErrStalled, Streams: true, Waits: true}
 	}
 }
 

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/defaults"
 	"github.com/lockkeeper/lockkeeper/internal/zkimport/zkdata"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/store/replication"
+	"github.com/lockkeeper/lockkeeper/zkapi"
 	"github.com/lockkeeper/lockkeeper/znode"
 )
 
@@ -77,8 +77,8 @@ func (im *Import) Problems() []Problem {
 			texts = append(texts, text)
 		}
 		switch request := setDataBytes + len(path) + len(n.Data); {
-		case request > defaults.ZooKeeperBufferLimit:
-			texts = append(texts, fmt.Sprintf("data above %d bytes can be read, but not written again, with any setting: split them before the move", defaults.ZooKeeperBufferLimit))
+		case request > zkapi.BufferLimit:
+			texts = append(texts, fmt.Sprintf("data above %d bytes can be read, but not written again, with any setting: split them before the move", zkapi.BufferLimit))
 		case request > o.MaxBufferBytes:
 			texts = append(texts, fmt.Sprintf("data above %d bytes can be read, but not written again: raise --zookeeper-max-buffer-bytes", o.MaxBufferBytes))
 		}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
-	"github.com/lockkeeper/lockkeeper/internal/expiry"
 	"github.com/lockkeeper/lockkeeper/internal/lifetime"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -89,7 +88,7 @@ func (r *runner) dial(ctx context.Context, options []sdk.Option) (err error) {
 	}
 	ctx, stop := context.WithTimeout(ctx, r.cfg.Timeout)
 	defer stop()
-	client, err := sdk.Dial(expiry.Require(ctx), r.cfg.Endpoints, options...)
+	client, err := sdk.Dial(ctx, r.cfg.Endpoints, append(options, sdk.WithExpiryAfterLoss())...)
 	if err == nil {
 		r.client = client
 		r.status.client.Store(client)

@@ -14,7 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/defaults"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/zkapi"
 )
@@ -127,10 +126,10 @@ func (t *translation) translateLimits() {
 	t.set("zookeeper-max-session-timeout", longest.String(), "")
 	t.set("zookeeper-max-client-cnxns", fmt.Sprint(t.number("maxClientCnxns", zkapi.DefaultMaxClientCnxns)), "")
 	if size := t.number("jute.maxbuffer", 0); size > zkapi.DefaultMaxBuffer {
-		if size > defaults.ZooKeeperBufferLimit {
-			t.warn("jute.maxbuffer is %d, but members accept requests of at most %d bytes", size, defaults.ZooKeeperBufferLimit)
+		if size > zkapi.BufferLimit {
+			t.warn("jute.maxbuffer is %d, but members accept requests of at most %d bytes", size, zkapi.BufferLimit)
 		}
-		t.set("zookeeper-max-buffer-bytes", fmt.Sprint(min(size, defaults.ZooKeeperBufferLimit)), "")
+		t.set("zookeeper-max-buffer-bytes", fmt.Sprint(min(size, zkapi.BufferLimit)), "")
 	}
 	if t.is("enforceQuota", "true") {
 		t.set("zookeeper-enforce-quota", "true", "")

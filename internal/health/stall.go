@@ -1,5 +1,4 @@
-// Package stall has the error of a member that makes no progress, for example because its disk does not answer.
-package stall
+package health
 
 import "errors"
 

@@ -1,5 +1,4 @@
-// Package behind has the error of a read that asks for a later revision than its member has.
-package behind
+package store
 
 import (
 	"errors"
