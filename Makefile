@@ -45,18 +45,18 @@ SOAK ?= 1
 # The main module's packages. Suites run real processes, and need Java, root or the repository's history, except for
 # their tests that QUICK names. The others need only Go, except for their tests named TestSystem….
 ALL    = $(patsubst github.com/lockkeeper/lockkeeper%,.%,$(shell $(GO) list ./...))
-SUITES = $(filter ./internal/e2e/% ./zkapi/differential,$(ALL))
+SUITES = $(filter ./test/e2e/%,$(ALL))
 UNITS  = $(SLOW_UNITS) $(filter-out $(SLOW_UNITS) $(SUITES),$(ALL))
 
 # These start first, so that none of them runs alone at the end.
-SLOW_UNITS := ./quorum ./cmd/lockkeeper ./store ./sidecar ./server ./streamapi ./znode
+SLOW_UNITS := ./internal/quorum ./cmd/lockkeeper ./internal/store ./sidecar ./server ./httpapi/stream ./internal/model/znode
 
 # The race detector cannot find anything in these packages, which have no goroutines.
-SEQUENTIAL := ./httpapi/wire ./internal/attempt ./internal/zkimport/zkdata ./quorum/founding ./store/record ./store/replication ./znode
+SEQUENTIAL := ./httpapi/wire ./internal/model/attempt ./zkapi/zkimport/zkdata ./internal/quorum/founding ./internal/store/record ./internal/store/replication ./internal/model/znode
 RACE_UNITS  = $(filter-out $(SEQUENTIAL),$(UNITS)) $(call having,TestSystem,$(SEQUENTIAL))
 
 # These suites use the Go SDK most, and have the race detector. The others have it in "make soak".
-RACE_SUITES := ./internal/e2e/conformance ./internal/e2e/holds
+RACE_SUITES := ./test/e2e/conformance ./test/e2e/holds
 
 # The runs of the simulations that take rules out. "make test" has the runs with all rules.
 RULES_TAKEN_OUT := ^TestNoRaceRulesTakenOut
@@ -75,7 +75,7 @@ having = $(patsubst %/,%,$(sort $(dir $(shell grep -lE '^func $(1)' $(wildcard $
 GO_TEST := LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' '$(CURDIR)/scripts/go-test.sh'
 
 # Separate modules. Users of Lockkeeper do not need their requirements.
-MODULES := internal/e2e/fencesql bench deploy/image/roots deploy/test examples httpapi/console/test
+MODULES := test/e2e/fencesql test/bench deploy/image/roots deploy/test examples test/e2e/console
 
 .PHONY: help
 help: ## list the targets
@@ -132,14 +132,14 @@ check: ## check formatting and the console's types, run vet and staticcheck
 	@scripts/check-format.sh
 	@scripts/check-console.sh $(TSC)
 	failed=0; for module in . $(MODULES); do (cd $$module && $(GOLANGCI) run --enable-only $(LINT_ALL) ./...) || failed=1; done; exit $$failed
-	$(GOLANGCI) run --build-tags $(PORTABLE_TAGS) --enable-only $(LINT_ALL) ./internal/supervise
-	$(GOLANGCI) run --build-tags $(FIXTURES_TAGS) --enable-only $(LINT_ALL) ./internal/e2e/compat
+	$(GOLANGCI) run --build-tags $(PORTABLE_TAGS) --enable-only $(LINT_ALL) ./internal/system/supervise
+	$(GOLANGCI) run --build-tags $(FIXTURES_TAGS) --enable-only $(LINT_ALL) ./test/e2e/compat
 	cd deploy/test && $(GOLANGCI) run --build-tags $(PODS_TAGS) --enable-only $(LINT_ALL) .
 
 .PHONY: lint
 lint: ## run further linters on the new code of all modules
 	failed=0; for module in . $(MODULES); do (cd $$module && $(GOLANGCI) run --new-from-rev $(LINT_SINCE) ./...) || failed=1; done; exit $$failed
-	$(GOLANGCI) run --build-tags $(PORTABLE_TAGS) --new-from-rev $(LINT_SINCE) ./internal/supervise
+	$(GOLANGCI) run --build-tags $(PORTABLE_TAGS) --new-from-rev $(LINT_SINCE) ./internal/system/supervise
 	cd deploy/test && $(GOLANGCI) run --build-tags $(PODS_TAGS) --new-from-rev $(LINT_SINCE) .
 
 .PHONY: no-race
@@ -161,9 +161,9 @@ race-build: # compile the packages of "race" and "race-suites"
 race-suites: build # the suites that need the race detector
 	$(GO_TEST) -race -p $(CORES) -parallel 4 $(call skip,^TestNoRace ^TestTimed) $(RACE_SUITES)
 faults: build # the suite that loads all cores by itself
-	$(GO_TEST) -parallel 4 $(call skip,^TestNoRace ^TestTimed) ./internal/e2e/faults
+	$(GO_TEST) -parallel 4 $(call skip,^TestNoRace ^TestTimed) ./test/e2e/faults
 suites: build # the other suites
-	$(GO_TEST) -p $(CORES) -parallel 4 $(call skip,^TestNoRace ^TestTimed) $(filter-out $(RACE_SUITES) ./internal/e2e/faults,$(SUITES))
+	$(GO_TEST) -p $(CORES) -parallel 4 $(call skip,^TestNoRace ^TestTimed) $(filter-out $(RACE_SUITES) ./test/e2e/faults,$(SUITES))
 
 .PHONY: modules
 modules: build # the tests of the separate modules
@@ -221,7 +221,7 @@ ROWS ?=
 .PHONY: failover
 failover: test-deps build ## fail one machine of three in each way, with all clients and deployments, or only ROWS; logs are in bin/failover
 	@rm -rf bin/failover && mkdir bin/failover
-	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' FAILOVER_ALL=1 CGO_ENABLED=0 $(GO) test ./internal/e2e/failover \
+	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' FAILOVER_ALL=1 CGO_ENABLED=0 $(GO) test ./test/e2e/failover \
 		-run '^TestTimedFailover$$/$(value ROWS)' -v -count=1 -timeout 0 -artifacts -outputdir '$(CURDIR)/bin/failover'
 
 # A tag keeps TestPods out of all other targets.
@@ -242,53 +242,53 @@ FIXTURES_TAGS := nomsgpack,fixtures
 .PHONY: fixtures
 fixtures: build # save the data that the release RELEASE writes, for the tests; COMMIT is its commit, unless it is the last one
 	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' $(GO) test -tags $(FIXTURES_TAGS) -run '^TestSaveFixtures$$' -count=1 -timeout 30m \
-		./internal/e2e/compat -args -release='$(RELEASE)' $(if $(COMMIT),-commit='$(COMMIT)')
+		./test/e2e/compat -args -release='$(RELEASE)' $(if $(COMMIT),-commit='$(COMMIT)')
 
 .PHONY: holds holds-kills holds-rules
 holds: build ## compare a program's holds with the cluster's, in random sequences for DURATION (30m), or with SEED
 	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' HOLDS_DURATION=$(DURATION) HOLDS_SEED=$(or $(SEED),$$RANDOM$$RANDOM) \
-		CGO_ENABLED=0 $(GO) test ./internal/e2e/holds -run '^TestProgramAndClusterAgree$$' -v -count=1 -timeout 0
+		CGO_ENABLED=0 $(GO) test ./test/e2e/holds -run '^TestProgramAndClusterAgree$$' -v -count=1 -timeout 0
 holds-kills: build # check that a sidecar keeps no lock of a caller that has left, while the leader is killed KILLS (50) times
 	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' HOLDS_KILLS=$(or $(KILLS),50) \
-		CGO_ENABLED=0 $(GO) test ./internal/e2e/holds -run '^TestCallersThatLeaveKeepNoLock$$' -v -count=1 -timeout 0
+		CGO_ENABLED=0 $(GO) test ./test/e2e/holds -run '^TestCallersThatLeaveKeepNoLock$$' -v -count=1 -timeout 0
 holds-rules: # show that "holds" finds errors: take out the rules that keep both sides in agreement, one at a time
-	HOLDS_RULES=1 CGO_ENABLED=0 $(GO) test ./internal/e2e/holds -run '^TestQuickReplacementsFitTheSources$$' -v -count=1 -timeout 0
+	HOLDS_RULES=1 CGO_ENABLED=0 $(GO) test ./test/e2e/holds -run '^TestQuickReplacementsFitTheSources$$' -v -count=1 -timeout 0
 
 .PHONY: many-jobs
 many-jobs: build # check that JOBS (100000) stored jobs cost an idle member nothing, and are forgotten although the leader dies
 	LK_TEST_PROGRAM='$(CURDIR)/bin/lockkeeper' LK_TEST_JOBS=$(or $(JOBS),100000) \
-		CGO_ENABLED=0 $(GO) test ./internal/e2e/operations -run '^TestManyJobsLeaveNothing$$' -v -count=1 -timeout 0
+		CGO_ENABLED=0 $(GO) test ./test/e2e/operations -run '^TestManyJobsLeaveNothing$$' -v -count=1 -timeout 0
 
 .PHONY: docs
 docs: build ## rewrite the generated pages and tables of the manual (Linux)
-	LK_UPDATE_DOCS=1 $(GO_TEST) -count=1 -run '^TestGenerated' ./cmd/lockkeeper ./httpapi ./internal/e2e/manual
+	LK_UPDATE_DOCS=1 $(GO_TEST) -count=1 -run '^TestGenerated' ./cmd/lockkeeper ./httpapi ./test/e2e/manual
 	$(GO_TEST) -count=1 -run '^Test(Statements|Recipes)' ./zkapi -update
 
 .PHONY: readme
 readme: ## run the commands and programs in README.md and docs/tour.md
 	@scripts/check-readme.sh
 
-# The portable guard is that of macOS. A tag selects it on Linux, and only internal/supervise has files for it.
+# The portable guard is that of macOS. A tag selects it on Linux, and only internal/system/supervise has files for it.
 PORTABLE_TAGS := nomsgpack,portableguard
 PORTABLE_TEST := LK_TEST_PROGRAM='$(CURDIR)/bin/portable/lockkeeper' scripts/go-test.sh
 portable portable-all: export GOFLAGS := $(GOFLAGS) -tags=$(PORTABLE_TAGS)
 portable portable-all: export CGO_ENABLED := 0
 
-# The tests of internal/e2e/faults that apply to it, and their cases that do not: see docs/run-under-a-lock-reference.md#macos.
+# The tests of test/e2e/faults that apply to it, and their cases that do not: see docs/run-under-a-lock-reference.md#macos.
 PORTABLE_FAULTS := LockCommand|ForcedReleaseEndsTheCommand|OnceWhoseGuard|TheTerminal|AsUnderFlock
 LINUX_FAULTS    := Flock/(Ctrl-Z|Ctrl-C_spares|ignored_signals|.*pid_namespace)|Flock/.*/pid_namespace
 
 .PHONY: portable portable-all
 portable: ## test the commands, the README and the tour with the guard of macOS
-	scripts/go-test.sh -parallel 8 -skip '^TestTimed' ./internal/supervise
+	scripts/go-test.sh -parallel 8 -skip '^TestTimed' ./internal/system/supervise
 	scripts/go-test.sh -parallel 8 -run '^TestScript$$/^(guards|lock|once|elect|barrier|background)$$' ./cmd/lockkeeper
 	@scripts/check-readme.sh portable
 portable-all: # its other tests, and the linters for macOS
 	$(GO) build -ldflags '$(LDFLAGS)' -o bin/portable/lockkeeper ./cmd/lockkeeper
-	$(PORTABLE_TEST) -p 1 -parallel 4 ./internal/supervise ./cmd/lockkeeper/internal/runner
+	$(PORTABLE_TEST) -p 1 -parallel 4 ./internal/system/supervise ./cmd/lockkeeper/internal/runner
 	$(PORTABLE_TEST) -parallel 8 -run '^TestScript$$/^(once.+|mainonly|maxhold|readwrite|semaphores)$$' ./cmd/lockkeeper
-	$(PORTABLE_TEST) -parallel 4 -run '$(PORTABLE_FAULTS)' -skip '$(LINUX_FAULTS)' ./internal/e2e/faults
-	GOOS=darwin GOARCH=arm64 $(GOLANGCI) run --enable $(LINT_ALL) --new-from-rev $(LINT_SINCE) ./internal/supervise
+	$(PORTABLE_TEST) -parallel 4 -run '$(PORTABLE_FAULTS)' -skip '$(LINUX_FAULTS)' ./test/e2e/faults
+	GOOS=darwin GOARCH=arm64 $(GOLANGCI) run --enable $(LINT_ALL) --new-from-rev $(LINT_SINCE) ./internal/system/supervise
 
 .PHONY: vuln
 vuln: ## check the linked code for known vulnerabilities (needs the internet)
@@ -296,7 +296,7 @@ vuln: ## check the linked code for known vulnerabilities (needs the internet)
 
 .PHONY: bench
 bench: ## run the benchmarks, with etcd, Redis and ZooKeeper for comparison
-	@if [ -f bench/go.mod ]; then cd bench && $(GO) run .; else echo "bench/go.mod is missing"; exit 1; fi
+	@if [ -f test/bench/go.mod ]; then cd test/bench && $(GO) run .; else echo "test/bench/go.mod is missing"; exit 1; fi
 
 .PHONY: console-deps
 console-deps: ## fetch the JavaScript libraries of the web console again

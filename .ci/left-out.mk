@@ -19,7 +19,7 @@ LEFT_OUT_TESTS += ^TestClientsFromOpenAPI$$
 LEFT_OUT_TESTS += ^TestTimedApplicationServers$$
 
 # The tests of the benchmarks.
-LEFT_OUT_MODULES += bench
+LEFT_OUT_MODULES += test/bench
 
 # The mutants of the conformance suite.
 LEFT_OUT_TESTS += ^TestMutantsAreFound$$

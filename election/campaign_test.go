@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/election"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 )
 
 // znodeData returns the data of a znode as text.

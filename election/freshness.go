@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
 )
 
 // A freshness records when the tree, this member's copy of all znodes, was last confirmed to be up to date: a Sync

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/election"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 )
 
 func TestLateCallOfAnEarlierConnectionIsRejected(t *testing.T) {

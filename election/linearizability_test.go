@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/election"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/history"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/test/kit/history"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 )
 
 // Candidates at three members campaign, proclaim, resign, hand over and read the leader, while leadership

@@ -5,11 +5,11 @@ import (
 	"cmp"
 	"encoding/json"
 
-	"github.com/lockkeeper/lockkeeper/internal/attempt"
-	"github.com/lockkeeper/lockkeeper/internal/sorted"
+	"github.com/lockkeeper/lockkeeper/internal/model/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/model/sorted"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // A HandOverRequest asks a leader to hand over to a waiting candidate with a higher priority.

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/election"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 )
 
 // A requestRecorder is a [election.Subscriber] that sends the requests to a channel.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/api"
-	"github.com/lockkeeper/lockkeeper/internal/share"
-	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/access/share"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 )
 
 // maxTurnWait is how long a request waits while Limits.MaxInFlight others are in progress. A rejected client would wait
@@ -21,7 +21,7 @@ type turns struct {
 }
 
 func newTurns(limit int) turns {
-	reserved := limit / api.PriorityDivisor
+	reserved := limit / service.PriorityDivisor
 	return turns{make(chan struct{}, limit-reserved), make(chan struct{}, reserved)}
 }
 

@@ -6,7 +6,7 @@
 // Each member has a copy of the cluster's data, the tree of znodes. A revision is a position in the quorum's
 // log: a tree at a revision has all changes up to there.
 //
-// Handlers do not decide who gets a lock. A handler parses a request, calls an operation of [api.Service], and
+// Handlers do not decide who gets a lock. A handler parses a request, calls an operation of [service.Service], and
 // writes the result. routes.go lists every route, and most routes only name a function for each of these three steps.
 // errors.go maps errors to RFC 9457 problems.
 //
@@ -32,23 +32,23 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/httpapi/console"
-	"github.com/lockkeeper/lockkeeper/internal/job/jobindex"
-	"github.com/lockkeeper/lockkeeper/internal/openfiles"
-	"github.com/lockkeeper/lockkeeper/internal/stored"
-	"github.com/lockkeeper/lockkeeper/internal/usage"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
+	"github.com/lockkeeper/lockkeeper/httpapi/stream"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/access/usage"
+	"github.com/lockkeeper/lockkeeper/internal/model/notice"
+	"github.com/lockkeeper/lockkeeper/internal/network/openfiles"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/notice"
-	"github.com/lockkeeper/lockkeeper/streamapi"
+	"github.com/lockkeeper/lockkeeper/lock/jobindex"
+	"github.com/lockkeeper/lockkeeper/lock/stored"
 )
 
 // A Config has the services and settings of an [API]. Sessions, Locks, Subscribe, Health, Status, Revision,
 // Cluster and Endpoints are required. If one of the other services is nil, the API returns 404 for its routes.
 type Config struct {
-	api.Services
+	service.Services
 
 	Health   func() Health // must not block; called for every probe
 	Status   func() Status // must not block
@@ -89,7 +89,7 @@ type Config struct {
 	// those that it lacks. Notices must not block.
 	Notices func() (list []notice.Notice, omitted int)
 
-	// OnPause is called when a stream client reports a pause of its process; see [streamapi.Config]. May be nil.
+	// OnPause is called when a stream client reports a pause of its process; see [stream.Config]. May be nil.
 	OnPause func(session lease.ID, paused time.Duration)
 
 	// Snapshot writes the database, followed by its SHA-256, to w. The snapshot is at least as recent as
@@ -136,10 +136,10 @@ type API struct {
 	eventStreams   atomic.Int64
 
 	turns        turns // enforces the limit of inFlight
-	service      *api.Service
-	streamServer *streamapi.Server // serves WebSocket streams
-	streamCalls  sync.WaitGroup    // counts the calls of the stream's route, which outlive their HTTP connections
-	readSlots    chan struct{}     // limits how many long lists are read at the same time; see acquireReadSlot
+	service      *service.Service
+	streamServer *stream.Server // serves WebSocket streams
+	streamCalls  sync.WaitGroup // counts the calls of the stream's route, which outlive their HTTP connections
+	readSlots    chan struct{}  // limits how many long lists are read at the same time; see acquireReadSlot
 
 	shutdownAnnounced atomic.Bool     // AnnounceShutdown has been called
 	shutdown          context.Context // done when waits and streams must end
@@ -164,7 +164,7 @@ func New(cfg Config) (*API, error) {
 		crossOrigin: http.NewCrossOriginProtection(),
 		readSlots:   newReadSlots(),
 	}
-	a.service = &api.Service{
+	a.service = &service.Service{
 		Services: cfg.Services, Accounts: cfg.Accounts, Limits: a.limits.text(), Shares: a.limits.shares(),
 		Audit: cfg.Audit, Usage: cfg.Usage, Log: a.log,
 	}

@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
 
 func TestAuditLogCoversEachChangeByOperators(t *testing.T) {

@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/lockkeeper/lockkeeper/barrier"
-	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/lock/barrier"
+	"github.com/lockkeeper/lockkeeper/lock/data"
 )
 
 // A fakeBarriers records the arguments of its calls and returns fixed results.
@@ -27,7 +27,7 @@ type fakeBarriers struct {
 	left  int // number of participants that remain after Leave
 }
 
-var _ api.Barriers = (*fakeBarriers)(nil)
+var _ service.Barriers = (*fakeBarriers)(nil)
 
 func (f *fakeBarriers) state(name string, closed bool) (barrier.State, error) {
 	f.name = name
@@ -78,7 +78,7 @@ type fakeValues struct {
 	guard   data.Guard
 }
 
-var _ api.Values = (*fakeValues)(nil)
+var _ service.Values = (*fakeValues)(nil)
 
 func (f *fakeValues) Get(_ context.Context, name string, _ lock.Read) (data.Value, error) {
 	return data.Value{Name: name, Data: []byte("\x00bytes\n"), Version: 3, Created: noon, Modified: noon, Czxid: 4, Mzxid: 5, Revision: 109}, f.fail

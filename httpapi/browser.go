@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockkeeper/lockkeeper/internal/shell"
+	"github.com/lockkeeper/lockkeeper/internal/text/shell"
 )
 
 // checkWebPage rejects requests that web pages of other sites have sent. [http.CrossOriginProtection] compares the

@@ -15,13 +15,13 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/internal/health"
-	"github.com/lockkeeper/lockkeeper/internal/share"
+	"github.com/lockkeeper/lockkeeper/httpapi/stream"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/access/share"
+	"github.com/lockkeeper/lockkeeper/internal/model/health"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/store"
-	"github.com/lockkeeper/lockkeeper/streamapi"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // A call is the state of one request while it is handled. Calls are pooled: no code may keep a call or its
@@ -31,7 +31,7 @@ type call struct {
 	route   *route
 	w       gin.ResponseWriter
 	r       *http.Request
-	carrier *streamapi.RESTWriter // below w, if a WebSocket stream carries the request; else nil
+	carrier *stream.RESTWriter // below w, if a WebSocket stream carries the request; else nil
 	started time.Time
 	param   string // the variable part of the path, decoded: an id, a name or a ticket
 
@@ -74,7 +74,7 @@ func (a *API) serve(g *gin.Context, r *route, param string) {
 	c.api, c.route, c.w, c.r, c.param = a, r, g.Writer, g.Request, param
 	c.sentStatus, c.truncated, c.ownDeadlines, c.started = 0, false, false, time.Now()
 	c.sentRevision, c.sentToken, c.errorCode, c.ttlWarning = 0, 0, "", ""
-	if c.carrier, _ = unwrap(c.w).(*streamapi.RESTWriter); c.carrier != nil {
+	if c.carrier, _ = unwrap(c.w).(*stream.RESTWriter); c.carrier != nil {
 		c.carrier.Urgent = r.class == priority || r.class == renewal
 	}
 	defer c.finish()

@@ -15,17 +15,17 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/lockkeeper/lockkeeper/api"
 	"github.com/lockkeeper/lockkeeper/election"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/test/kit/poll"
 )
 
 // Each operation, as a request to the REST API and as one to the stream API. Without a kind, streams have no such
 // request.
 var contract = []struct {
-	operation  string // a method of api.Service
+	operation  string // a method of service.Service
 	rest, body string
 	frame      wire.Frame
 }{
@@ -128,8 +128,8 @@ func TestBothAPIsDoTheSame(t *testing.T) {
 			}
 		})
 	}
-	for service, i := reflect.TypeFor[*api.Service](), 0; i < service.NumMethod(); i++ {
-		if name := service.Method(i).Name; !tested[name] {
+	for svc, i := reflect.TypeFor[*service.Service](), 0; i < svc.NumMethod(); i++ {
+		if name := svc.Method(i).Name; !tested[name] {
 			t.Errorf("add the operation %s to the contract", name)
 		}
 	}
@@ -171,7 +171,7 @@ func requestOverStream(t *testing.T, a *API, f wire.Frame) wire.Frame {
 
 // contractElections records the arguments of its calls.
 type contractElections struct {
-	api.Elections
+	service.Elections
 	request      lock.Request
 	wait         time.Duration
 	proclamation election.Proclamation

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/api"
-	"github.com/lockkeeper/lockkeeper/data"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/lock/data"
 )
 
 // Conditions of a write, as query parameters.
@@ -41,7 +41,7 @@ func (c *call) putValue() error {
 		return err
 	}
 	c.in.Data = append(make([]byte, 0, len(c.body)), c.body...) // the store keeps the data, but the call's buffer is reused
-	return respond(c.requestContext(), c, (*api.Service).PutValue, (*call).sendWritten)
+	return respond(c.requestContext(), c, (*service.Service).PutValue, (*call).sendWritten)
 }
 
 func (c *call) sendWritten(v data.Value) error {
@@ -60,7 +60,7 @@ func (c *call) deleteValue() error {
 	if err := c.readGuard(); err != nil {
 		return err
 	}
-	return respond(c.requestContext(), c, (*api.Service).DeleteValue, (*call).sendDeleted)
+	return respond(c.requestContext(), c, (*service.Service).DeleteValue, (*call).sendDeleted)
 }
 
 func (c *call) sendDeleted(revision int64) error {

@@ -1,7 +1,7 @@
 package httpapi
 
 import (
-	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
 
@@ -37,7 +37,7 @@ func (c *call) getBlockers() error {
 	if c.in.Session != 0 && c.in.Ticket != "" {
 		return badInput("ticket", "cannot be combined with session", "give only one of them; a ticket is enough")
 	}
-	return respond(c.requestContext(), c, (*api.Service).Blockers, (*call).sendChain)
+	return respond(c.requestContext(), c, (*service.Service).Blockers, (*call).sendChain)
 }
 
 func (c *call) sendChain(chain lock.Chain) error {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/lockkeeper/lockkeeper/internal/health"
+	"github.com/lockkeeper/lockkeeper/internal/model/health"
 )
 
 // errWaitEnded answers a wait that Disconnect has ended. It has the code of a shutdown, because the same rules apply: a

@@ -3,10 +3,10 @@ package httpapi
 import (
 	"context"
 
-	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/election"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // sendProclaimed sends the result of a change of the leader's value. The result is a ReleaseResult, but nothing is

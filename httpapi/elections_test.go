@@ -12,8 +12,8 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/lease"
+	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
 )
 
 func TestElections(t *testing.T) {

@@ -5,19 +5,19 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/barrier"
-	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/election"
+	"github.com/lockkeeper/lockkeeper/httpapi/stream"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/health"
-	"github.com/lockkeeper/lockkeeper/internal/stored"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/model/health"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/quorum"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/quorum"
-	"github.com/lockkeeper/lockkeeper/store"
-	"github.com/lockkeeper/lockkeeper/streamapi"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/lock/barrier"
+	"github.com/lockkeeper/lockkeeper/lock/data"
+	"github.com/lockkeeper/lockkeeper/lock/stored"
 )
 
 // Errors that this package detects.
@@ -85,8 +85,8 @@ var problems = []problem{
 	{errTooManyWaits, http.StatusTooManyRequests, wire.CodeTooManyWaits, "Too many requests are waiting at this member", true},
 	{errTooManyStreams, http.StatusTooManyRequests, wire.CodeTooManyStreams, "Too many event streams are open at this member", true},
 	{lock.ErrTooManySubscribers, http.StatusTooManyRequests, wire.CodeTooManyStreams, "Too many event streams are open at this member", true},
-	{streamapi.ErrTooManyStreams, http.StatusTooManyRequests, wire.CodeTooManyStreams, "Too many streams are open at this member", true},
-	{streamapi.ErrNotWebSocket, http.StatusUpgradeRequired, "upgrade_required", "This path requires a WebSocket connection", false},
+	{stream.ErrTooManyStreams, http.StatusTooManyRequests, wire.CodeTooManyStreams, "Too many streams are open at this member", true},
+	{stream.ErrNotWebSocket, http.StatusUpgradeRequired, "upgrade_required", "This path requires a WebSocket connection", false},
 	// Subscriptions to events end when the member shuts down.
 	{lock.ErrSubscriptionEnded, http.StatusServiceUnavailable, wire.CodeShuttingDown, "This member is shutting down", true},
 	{store.ErrUncertain, http.StatusServiceUnavailable, wire.CodeUncertain, "The outcome is unknown", true},

@@ -12,18 +12,18 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/barrier"
-	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/election"
+	"github.com/lockkeeper/lockkeeper/httpapi/stream"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/stored"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/quorum"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/quorum"
-	"github.com/lockkeeper/lockkeeper/store"
-	"github.com/lockkeeper/lockkeeper/streamapi"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/lock/barrier"
+	"github.com/lockkeeper/lockkeeper/lock/data"
+	"github.com/lockkeeper/lockkeeper/lock/stored"
 )
 
 // Every error of the table gets its status and code, even if it is wrapped.
@@ -46,7 +46,7 @@ func TestEveryErrorHasItsStatusAndCode(t *testing.T) {
 				method, path = http.MethodDelete, "/v1/data/a"
 			case lock.ErrNoTicket:
 				method, path = http.MethodDelete, "/v1/tickets/t"
-			case streamapi.ErrNotWebSocket:
+			case stream.ErrNotWebSocket:
 				method, path = http.MethodGet, wire.Path // without an upgrade header, the route returns this error itself
 			case quorum.ErrNoMember, quorum.ErrLosesQuorum, quorum.ErrMemberExists, quorum.ErrLearnerExists,
 				quorum.ErrLearnerBehind, quorum.ErrNotLearner, quorum.ErrCannotLead, quorum.ErrUnknown, quorum.ErrDropped:

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
+	"github.com/lockkeeper/lockkeeper/internal/access"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
 
@@ -43,10 +43,10 @@ func (c *call) events() error {
 	// The revision is read before subscribing, so a client that resumes with this id misses no event. The index
 	// is higher than that of any event, so the id marks the end of the revision.
 	start := lock.EventID{Revision: c.api.cfg.Revision(), Index: math.MaxInt32}
-	sub, err := api.Events(c.r.Context(), c.api.service, prefix, after)
+	sub, err := service.Events(c.r.Context(), c.api.service, prefix, after)
 	gap := after != nil && errors.Is(err, lock.ErrEventsGone)
 	if gap {
-		sub, err = api.Events(c.r.Context(), c.api.service, prefix, nil)
+		sub, err = service.Events(c.r.Context(), c.api.service, prefix, nil)
 	}
 	if err != nil {
 		return err
@@ -97,7 +97,7 @@ func parseInterval(text string) (time.Duration, error) {
 
 // collectEvents adds the events of the next interval to c.out. It sleeps for the interval and then reads them all,
 // which avoids a wake-up for each event. It does not sleep if the pending events already fill c.out to maxCollected.
-func (c *call) collectEvents(ctx context.Context, sub api.Subscription, interval time.Duration) {
+func (c *call) collectEvents(ctx context.Context, sub service.Subscription, interval time.Duration) {
 	ended, cancel := context.WithCancel(ctx)
 	cancel() // with it, Next returns only the pending events
 	addPending := func() (full bool) {

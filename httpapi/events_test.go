@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
 
 	"github.com/lockkeeper/lockkeeper/lock"
 )
@@ -130,7 +130,7 @@ func TestEventStreamResumesAfterAnEvent(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			b := newFixture()
 			var subscribed []string
-			b.Subscribe = func(_ string, after *lock.EventID) (api.Subscription, error) {
+			b.Subscribe = func(_ string, after *lock.EventID) (service.Subscription, error) {
 				if after == nil {
 					subscribed = append(subscribed, "")
 					return b.sub, nil
@@ -173,7 +173,7 @@ func TestShutdownEndsEventStreams(t *testing.T) {
 }
 
 func TestSubscriberReturnsNilWithAnError(t *testing.T) {
-	subscribe := api.Subscriber(func(string, *lock.EventID) (*fakeSubscription, error) { return nil, lock.ErrEventsGone })
+	subscribe := service.Subscriber(func(string, *lock.EventID) (*fakeSubscription, error) { return nil, lock.ErrEventsGone })
 	if s, err := subscribe("", nil); s != nil || !errors.Is(err, lock.ErrEventsGone) {
 		t.Errorf("subscribe = %v, %v; want nil and the error", s, err)
 	}

@@ -6,17 +6,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
+	"github.com/lockkeeper/lockkeeper/internal/access"
 
 	"go.uber.org/goleak"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/internal/model/notice"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/notice"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m, quorumtest.IgnoreEtcd()...) }
@@ -42,7 +42,7 @@ type fakeSessions struct {
 	consistency lock.Read
 }
 
-var _ api.Sessions = (*fakeSessions)(nil)
+var _ service.Sessions = (*fakeSessions)(nil)
 
 func (f *fakeSessions) Open(ctx context.Context, o lease.Options) (lease.KeepAliveResult, error) {
 	if f.open != nil {
@@ -117,7 +117,7 @@ type fakeLocks struct {
 	ticket         string
 }
 
-var _ api.Locks = (*fakeLocks)(nil)
+var _ service.Locks = (*fakeLocks)(nil)
 
 func (f *fakeLocks) Acquire(ctx context.Context, r lock.Request, wait time.Duration) (lock.Hold, error) {
 	if f.acquire != nil {
@@ -301,9 +301,9 @@ type fixture struct {
 func newFixture() *fixture {
 	b := &fixture{sessions: &fakeSessions{}, locks: &fakeLocks{}, barriers: &fakeBarriers{}, values: &fakeValues{}, members: &fakeMembers{}, maintenance: &fakeMaintenance{}, sub: newFakeSubscription()}
 	b.Config = Config{
-		Services: api.Services{
+		Services: service.Services{
 			Sessions: b.sessions, Locks: b.locks, Fences: b.locks, Barriers: b.barriers, Values: b.values,
-			Subscribe: func(string, *lock.EventID) (api.Subscription, error) { return b.sub, nil },
+			Subscribe: func(string, *lock.EventID) (service.Subscription, error) { return b.sub, nil },
 		},
 		Members:     b.members,
 		Maintenance: b.maintenance,
@@ -386,8 +386,8 @@ func newAPIOf(t *testing.T, m *membertest.Member, log *slog.Logger, tweaks ...fu
 	accounts := access.NewAccounts(m.Store.View).WithVerifier(fakeIssuer{}).WithLoginKey(func() [32]byte { return m.Store.Identity().Secret })
 	cfg := Config{
 		Logger: log,
-		Services: api.Services{
-			Sessions: m.Sessions, Locks: m.Locks, Fences: m.Locks, Names: m.Locks, Elections: m.Elections, Barriers: m.Barriers, Subscribe: api.Subscriber(m.Locks.Subscribe),
+		Services: service.Services{
+			Sessions: m.Sessions, Locks: m.Locks, Fences: m.Locks, Names: m.Locks, Elections: m.Elections, Barriers: m.Barriers, Subscribe: service.Subscriber(m.Locks.Subscribe),
 		},
 		Accounts: accounts, AccountManager: &access.Manager{Store: m.Store}, Jobs: m.Jobs,
 		Health: func() Health { return Health{Quorum: true} }, Status: func() Status { return Status{} },

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/lockkeeper/lockkeeper/api"
-	"github.com/lockkeeper/lockkeeper/internal/safejson"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/text/safejson"
 )
 
 // eachField must accept exactly the JSON objects that encoding/json accepts, and find the same fields.
@@ -79,10 +79,10 @@ func FuzzNames(f *testing.F) {
 		if err != nil {
 			found, same, _ = routes.find(http.MethodGet, name+"/", http.Header{})
 		}
-		if api.DefaultLimits.CheckName(name) == nil && (found != nameRoute || same != name) {
+		if service.DefaultLimits.CheckName(name) == nil && (found != nameRoute || same != name) {
 			t.Errorf("GET of the name %q finds %q", name, same)
 		}
-		if api.DefaultLimits.CheckName(name) != nil {
+		if service.DefaultLimits.CheckName(name) != nil {
 			return
 		}
 		if znode.ValidatePath("/"+name) != nil || strings.HasPrefix(name, "/") || name == "zookeeper" || strings.HasPrefix(name, "zookeeper/") {

@@ -9,11 +9,11 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/spectest"
+	"github.com/lockkeeper/lockkeeper/test/kit/spectest"
 )
 
 // A valid description can still mislead code generators. These tests check the known causes. The suite
-// internal/e2e/generated runs the generators themselves.
+// test/e2e/generated runs the generators themselves.
 
 func TestSpecSuitsGenerators(t *testing.T) {
 	var document yaml.Node

@@ -3,7 +3,7 @@ package httpapi
 import (
 	"net/http"
 
-	"github.com/lockkeeper/lockkeeper/internal/health"
+	"github.com/lockkeeper/lockkeeper/internal/model/health"
 )
 
 // Health is the state of this member. The zero Health is that of a member that has just started.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 )
 
 // Until a member has caught up with the quorum, it serves only the routes that do not need the tree.

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/data"
-	"github.com/lockkeeper/lockkeeper/internal/job"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/job"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/lock/data"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 )
 
 func TestJobsAreListedAndFound(t *testing.T) {

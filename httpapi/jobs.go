@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/api"
-	"github.com/lockkeeper/lockkeeper/data"
-	"github.com/lockkeeper/lockkeeper/internal/job"
-	"github.com/lockkeeper/lockkeeper/internal/job/jobindex"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
+	"github.com/lockkeeper/lockkeeper/internal/model/job"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/lock/data"
+	"github.com/lockkeeper/lockkeeper/lock/jobindex"
 )
 
 // A lockWithJob is a lock's queue, with the last run of the scheduled job that has the lock's name.
@@ -21,7 +21,7 @@ type lockWithJob struct {
 }
 
 // readLock is the operation of GET /v1/locks/{name}. The right to read a name covers the values below it.
-func readLock(s *api.Service, ctx context.Context, r *api.Request) (*lockWithJob, error) { //nolint:revive // the order of an api.Operation
+func readLock(s *service.Service, ctx context.Context, r *service.Request) (*lockWithJob, error) { //nolint:revive // the order of an service.Operation
 	queue, err := s.Queue(ctx, r)
 	if err != nil || s.Values == nil {
 		return &lockWithJob{queue: queue}, err

@@ -10,8 +10,8 @@ import (
 
 	"github.com/coder/websocket"
 
-	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/access"
 )
 
 // A fakeIssuer takes the middle of a JWT for its subject, as in "header.billing.signature".

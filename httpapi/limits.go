@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/api"
-	"github.com/lockkeeper/lockkeeper/data"
-	"github.com/lockkeeper/lockkeeper/internal/defaults"
-	"github.com/lockkeeper/lockkeeper/internal/share"
-	"github.com/lockkeeper/lockkeeper/store"
-	"github.com/lockkeeper/lockkeeper/streamapi"
+	"github.com/lockkeeper/lockkeeper/httpapi/defaults"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
+	"github.com/lockkeeper/lockkeeper/httpapi/stream"
+	"github.com/lockkeeper/lockkeeper/internal/access/share"
+	"github.com/lockkeeper/lockkeeper/internal/store"
+	"github.com/lockkeeper/lockkeeper/lock/data"
 )
 
 // Limits has the maximums for the resources of clients. A zero field has its default. No limit can be disabled.
@@ -68,11 +68,11 @@ func (l Limits) withDefaults() Limits {
 // error for each negative field, with the same exception.
 func (l *Limits) complete() (problems []error) {
 	set(&problems, "MaxBodyBytes", &l.MaxBodyBytes, defaults.MaxBodyBytes)
-	set(&problems, "MaxNameBytes", &l.MaxNameBytes, api.DefaultLimits.MaxNameBytes)
-	set(&problems, "MaxTextBytes", &l.MaxTextBytes, api.DefaultLimits.MaxTextBytes)
-	set(&problems, "MaxRequestIDBytes", &l.MaxRequestIDBytes, api.DefaultLimits.MaxRequestIDBytes)
-	set(&problems, "MaxLabelBytes", &l.MaxLabelBytes, api.DefaultLimits.MaxLabelBytes)
-	set(&problems, "MaxMetadataBytes", &l.MaxMetadataBytes, api.DefaultLimits.MaxMetadataBytes)
+	set(&problems, "MaxNameBytes", &l.MaxNameBytes, service.DefaultLimits.MaxNameBytes)
+	set(&problems, "MaxTextBytes", &l.MaxTextBytes, service.DefaultLimits.MaxTextBytes)
+	set(&problems, "MaxRequestIDBytes", &l.MaxRequestIDBytes, service.DefaultLimits.MaxRequestIDBytes)
+	set(&problems, "MaxLabelBytes", &l.MaxLabelBytes, service.DefaultLimits.MaxLabelBytes)
+	set(&problems, "MaxMetadataBytes", &l.MaxMetadataBytes, service.DefaultLimits.MaxMetadataBytes)
 	set(&problems, "PageLimit", &l.PageLimit, defaults.PageLimit)
 	set(&problems, "MaxValueBytes", &l.MaxValueBytes, data.DefaultMaxBytes)
 	set(&problems, "MaxInFlight", &l.MaxInFlight, defaults.MaxInFlight)
@@ -96,8 +96,8 @@ func set[T int | time.Duration](problems *[]error, name string, limit *T, value 
 	}
 }
 
-func (l *Limits) text() api.Limits {
-	return api.Limits{
+func (l *Limits) text() service.Limits {
+	return service.Limits{
 		MaxNameBytes: l.MaxNameBytes, MaxTextBytes: l.MaxTextBytes, MaxRequestIDBytes: l.MaxRequestIDBytes,
 		MaxLabelBytes: l.MaxLabelBytes, MaxMetadataBytes: l.MaxMetadataBytes,
 	}
@@ -111,12 +111,12 @@ func (l *Limits) shares() share.Limits {
 		InFlight: limit("max-in-flight", l.MaxInFlight, store.ErrBusy),
 		Waiting:  limit("max-waiting", l.MaxWaiting, errTooManyWaits),
 		Events:   limit("max-event-streams", l.MaxEventStreams, errTooManyStreams),
-		Streams:  limit("max-streams", cmp.Or(l.MaxStreams, defaults.MaxStreams), streamapi.ErrTooManyStreams),
+		Streams:  limit("max-streams", cmp.Or(l.MaxStreams, defaults.MaxStreams), stream.ErrTooManyStreams),
 	}
 }
 
-func (l *Limits) stream() streamapi.Limits {
-	return streamapi.Limits{
+func (l *Limits) stream() stream.Limits {
+	return stream.Limits{
 		MaxStreams: l.MaxStreams, MaxInFlight: l.MaxStreamInFlight, MaxWaiting: l.MaxStreamWaiting,
 		MaxSessions: l.MaxStreamSessions, MaxSubscriptions: l.MaxStreamSubscriptions,
 		MaxFrameBytes: l.MaxStreamFrameBytes, MaxUnsentBytes: l.MaxStreamUnsentBytes, Silence: l.StreamSilence,

@@ -6,11 +6,11 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/api"
-	"github.com/lockkeeper/lockkeeper/internal/job/jobindex"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/lock/jobindex"
 )
 
 // A listBody is a page of a list of names. Only one of its slices is not nil.
@@ -39,7 +39,7 @@ func (c *call) listParams(own ...string) (q url.Values, query lock.Query, consis
 	}
 	query.Name, query.Contains, query.Owner = q.Get("name"), q.Get("contains"), q.Get("owner")
 	for _, key := range []string{"name", "contains", "owner"} {
-		if err := api.CheckLength(key, len(q.Get(key)), c.api.limits.MaxNameBytes); err != nil {
+		if err := service.CheckLength(key, len(q.Get(key)), c.api.limits.MaxNameBytes); err != nil {
 			return q, query, consistency, err
 		}
 	}

@@ -3,7 +3,7 @@ package httpapi
 import (
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
@@ -105,7 +105,7 @@ func (c *call) findReservationEnds(n int, queue func(i int) *lock.Queue) reserva
 		return nil
 	}
 	asked := time.Now()
-	found, _ := api.Liveness(c.r.Context(), c.api.service, sessions) // it has its own time limit
+	found, _ := service.Liveness(c.r.Context(), c.api.service, sessions) // it has its own time limit
 	ends := make(reservationEnds, len(found))
 	for id, l := range found {
 		ends[id] = asked.Add(l.ExpiresIn)

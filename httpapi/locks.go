@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/store"
 )
 
 func (c *call) listLocks() error {
@@ -185,5 +185,5 @@ func (c *call) await() error {
 	if err != nil {
 		return err
 	}
-	return respond(ctx, c, (*api.Service).Await, (*call).sendHold)
+	return respond(ctx, c, (*service.Service).Await, (*call).sendHold)
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/access"
 )
 
 // loginCookie returns the name of the cookie that has a browser's login: its account's secret, encrypted. The prefix

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/test/kit/httpcall"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 )
 
 // A browser sends the requests of a page, with the cookie that it has.

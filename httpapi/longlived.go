@@ -1,8 +1,8 @@
 package httpapi
 
 import (
-	"github.com/lockkeeper/lockkeeper/internal/openfiles"
-	"github.com/lockkeeper/lockkeeper/internal/share"
+	"github.com/lockkeeper/lockkeeper/internal/access/share"
+	"github.com/lockkeeper/lockkeeper/internal/network/openfiles"
 )
 
 // Waits and streams occupy their connections for a long time. They leave a tenth of the connections to short requests.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/lockkeeper/lockkeeper/internal/openfiles"
+	"github.com/lockkeeper/lockkeeper/internal/network/openfiles"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"runtime"
 
+	"github.com/lockkeeper/lockkeeper/internal/store"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/store"
 )
 
 // maxShortPage is the length of the longest list that a request may read without a read slot (see newReadSlots). Longer

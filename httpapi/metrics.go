@@ -15,10 +15,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/internal/defaults"
-	"github.com/lockkeeper/lockkeeper/internal/usage"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/httpapi/defaults"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/access/usage"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
 
 type apiMetrics struct {

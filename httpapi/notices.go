@@ -3,8 +3,8 @@ package httpapi
 import (
 	"slices"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/notice"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/model/notice"
 )
 
 // listNotices sends the cluster's reports of trouble, except those about locks that the client may not read.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/notice"
+	"github.com/lockkeeper/lockkeeper/internal/model/notice"
 )
 
 var someNotices = []notice.Notice{

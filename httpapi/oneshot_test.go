@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
 
 // A recipeRoutes has the paths, below /v1/, that take and release one kind of hold. %s stands for the name.

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/getkin/kin-openapi/openapi3filter"
@@ -22,7 +22,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/election"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/spectest"
+	"github.com/lockkeeper/lockkeeper/test/kit/spectest"
 )
 
 // loadSpec parses the OpenAPI description, and makes its responses strict.
@@ -262,7 +262,7 @@ func wantFields(t *testing.T, rec *httptest.ResponseRecorder, status int, want m
 
 // emptyElections enables the routes of elections for requests that are rejected before they reach the
 // service.
-type emptyElections struct{ api.Elections }
+type emptyElections struct{ service.Elections }
 
 func (emptyElections) AddSubscriber(election.Subscriber) {}
 

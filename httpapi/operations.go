@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
 )
 
 // apiName is the protocol that is recorded for holders and waiters that use the REST API.
@@ -12,7 +12,7 @@ const apiName = "rest"
 
 // change returns a handler for an operation that changes something or waits. allowed has the fields that its
 // requests may have. send sends the result.
-func change[T any](allowed fieldSet, op api.Operation[T], send func(*call, T) error) func(*call) error {
+func change[T any](allowed fieldSet, op service.Operation[T], send func(*call, T) error) func(*call) error {
 	return func(c *call) error {
 		if err := c.readInput(allowed); err != nil {
 			return err
@@ -29,7 +29,7 @@ func change[T any](allowed fieldSet, op api.Operation[T], send func(*call, T) er
 }
 
 // read returns a handler for an operation that reads one object.
-func read[T any](op api.Operation[T], send func(*call, T) error) func(*call) error {
+func read[T any](op service.Operation[T], send func(*call, T) error) func(*call) error {
 	return func(c *call) (err error) {
 		if _, c.in.Read, err = c.readParams(); err != nil {
 			return err
@@ -39,18 +39,18 @@ func read[T any](op api.Operation[T], send func(*call, T) error) func(*call) err
 }
 
 // list returns a handler for an operation that reads a list.
-func list[T any](op api.Operation[T], send func(*call, T) error) func(*call) error {
+func list[T any](op service.Operation[T], send func(*call, T) error) func(*call) error {
 	return listOf(0, op, send)
 }
 
 // search is list for an operation that examines every wait or event, however few entries it returns. So it always
 // needs a read slot (see acquireReadSlot).
-func search[T any](op api.Operation[T], send func(*call, T) error) func(*call) error {
+func search[T any](op service.Operation[T], send func(*call, T) error) func(*call) error {
 	return listOf(maxShortPage+1, op, send)
 }
 
 // listOf is list for an operation that examines at least minEntries entries.
-func listOf[T any](minEntries int, op api.Operation[T], send func(*call, T) error) func(*call) error {
+func listOf[T any](minEntries int, op service.Operation[T], send func(*call, T) error) func(*call) error {
 	return func(c *call) (err error) {
 		if _, c.in.Read, c.in.Limit, err = c.pageParams(); err != nil {
 			return err
@@ -64,7 +64,7 @@ func listOf[T any](minEntries int, op api.Operation[T], send func(*call, T) erro
 }
 
 // respond carries out an operation with the request in c.in, and sends its result.
-func respond[T any](ctx context.Context, c *call, op api.Operation[T], send func(*call, T) error) error {
+func respond[T any](ctx context.Context, c *call, op service.Operation[T], send func(*call, T) error) error {
 	r := &c.in.Request
 	r.Protocol, r.RemoteAddr, r.Needs, r.RenewsOrReleases = apiName, c.r.RemoteAddr, c.route.needs, c.route.class == priority || c.route.class == renewal
 	r.Origin.Client = c.r.UserAgent()
@@ -79,8 +79,8 @@ func respond[T any](ctx context.Context, c *call, op api.Operation[T], send func
 	case "{ticket}":
 		r.Ticket = c.param
 	}
-	result, err := api.Do(ctx, c.api.service, op, r)
-	if errors.Is(err, api.ErrNotServed) {
+	result, err := service.Do(ctx, c.api.service, op, r)
+	if errors.Is(err, service.ErrNotServed) {
 		return errUnknownRoute
 	}
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/stored"
+	"github.com/lockkeeper/lockkeeper/lock/stored"
 )
 
 func TestTimesAreInUTCAndNeverFailAResponse(t *testing.T) {

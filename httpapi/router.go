@@ -11,7 +11,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/lockkeeper/lockkeeper/internal/suggest"
+	"github.com/lockkeeper/lockkeeper/internal/text/suggest"
 )
 
 // newRouter returns a gin engine that serves routes. A name can contain slashes, so only a gin wildcard can

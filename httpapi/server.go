@@ -10,10 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/internal/idleconn"
-	"github.com/lockkeeper/lockkeeper/internal/localuser"
-	"github.com/lockkeeper/lockkeeper/internal/openfiles"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/network/idleconn"
+	"github.com/lockkeeper/lockkeeper/internal/network/localuser"
+	"github.com/lockkeeper/lockkeeper/internal/network/openfiles"
 )
 
 // maxHeaderBytes limits a request's header. It is enough for a name of the default maximum length with

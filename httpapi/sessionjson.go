@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/api"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
 	"github.com/lockkeeper/lockkeeper/lease"
 )
 
@@ -66,12 +66,12 @@ type livenessFields struct {
 	ExpiresInMS *int64 `json:"expires_in_ms,omitempty"`
 }
 
-// newLivenessFields describes the client of s. found and unknown are the results of [api.Liveness].
+// newLivenessFields describes the client of s. found and unknown are the results of [service.Liveness].
 func newLivenessFields(s *lease.Session, found map[lease.ID]lease.Liveness, unknown error) livenessFields {
 	fields := livenessFields{Protocol: s.Protocol, Address: s.Origin.Address, Client: s.Origin.Client}
 	l, ok := found[s.ID]
 	switch {
-	case errors.Is(unknown, api.ErrNotServed):
+	case errors.Is(unknown, service.ErrNotServed):
 	case unknown != nil:
 		fields.Unknown = unknown.Error()
 	case !ok:

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/share"
-	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/internal/access/share"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 )
 
 // maxSnapshots limits how many snapshots a member sends at the same time. While it sends one, the

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/console"
-	"github.com/lockkeeper/lockkeeper/internal/probe"
-	"github.com/lockkeeper/lockkeeper/internal/safejson"
+	"github.com/lockkeeper/lockkeeper/internal/network/probe"
+	"github.com/lockkeeper/lockkeeper/internal/text/safejson"
 )
 
 // An AwaitedMember is a member for which this member waits. A member without data waits for the others before it

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/job/jobindex"
-	"github.com/lockkeeper/lockkeeper/internal/stored"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/lock/jobindex"
+	"github.com/lockkeeper/lockkeeper/lock/stored"
 )
 
 func TestOperatorListsDeletesAndPrunesItsStoredNames(t *testing.T) {

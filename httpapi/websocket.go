@@ -4,14 +4,14 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/lockkeeper/lockkeeper/streamapi"
+	"github.com/lockkeeper/lockkeeper/httpapi/stream"
 )
 
 // newStreamServer returns the server for WebSocket streams. It shares services, error codes and the limit
 // on waits with the REST API.
-func (a *API) newStreamServer() (*streamapi.Server, error) {
+func (a *API) newStreamServer() (*stream.Server, error) {
 	c := &a.cfg
-	return streamapi.New(streamapi.Config{
+	return stream.New(stream.Config{
 		Service: a.service, Member: c.Member, Hello: a.hello, Revision: c.Revision, AcquireReadSlot: a.acquireReadSlot, OnPause: c.OnPause,
 		REST:         func(w http.ResponseWriter, r *http.Request) { a.engine.ServeHTTP(w, r) },
 		MaxBodyBytes: max(a.limits.MaxBodyBytes, a.limits.MaxValueBytes),
@@ -19,8 +19,8 @@ func (a *API) newStreamServer() (*streamapi.Server, error) {
 			p := problemOf(err)
 			return p.code, p.retry
 		},
-		InFlight: streamapi.Slots{Count: &a.streamInFlight, Limit: int64(a.limits.MaxInFlight)},
-		Waiting:  streamapi.Slots{Count: &a.waiting, Limit: int64(a.limits.MaxWaiting)},
+		InFlight: stream.Slots{Count: &a.streamInFlight, Limit: int64(a.limits.MaxInFlight)},
+		Waiting:  stream.Slots{Count: &a.waiting, Limit: int64(a.limits.MaxWaiting)},
 		Metrics:  c.Metrics, Logger: a.log, Limits: a.limits.stream(),
 	})
 }
@@ -37,14 +37,14 @@ func (r *route) mayBeCarried() bool {
 }
 
 // hello returns the member's description of itself for a new stream client.
-func (a *API) hello() streamapi.Hello {
-	return streamapi.Hello{Member: a.cfg.Health().Member, Version: a.cfg.Version, Cluster: a.cfg.Cluster(), Endpoints: a.cfg.Endpoints()}
+func (a *API) hello() stream.Hello {
+	return stream.Hello{Member: a.cfg.Health().Member, Version: a.cfg.Version, Cluster: a.cfg.Cluster(), Endpoints: a.cfg.Endpoints()}
 }
 
 // serveStream upgrades the connection to a WebSocket and serves it until it closes. An error means that there was no
 // upgrade; the caller sends it as an HTTP response.
 func (c *call) serveStream() error {
-	if err := c.takeLongLived(streamapi.ErrTooManyStreams); err != nil {
+	if err := c.takeLongLived(stream.ErrTooManyStreams); err != nil {
 		return err
 	}
 	if err := c.api.yieldToBetterMembers(c.r.Context()); err != nil {

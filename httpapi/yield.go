@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/internal/health"
+	"github.com/lockkeeper/lockkeeper/internal/model/health"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/httpapi/stream"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/streamapi"
 )
 
 func TestMemberYieldsNewStreamsToBetterOnes(t *testing.T) {
@@ -32,7 +32,7 @@ func TestMemberYieldsNewStreamsToBetterOnes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				a := &API{cfg: Config{Health: func() Health { return tt.health }}, shutdown: t.Context(), streamServer: &streamapi.Server{}}
+				a := &API{cfg: Config{Health: func() Health { return tt.health }}, shutdown: t.Context(), streamServer: &stream.Server{}}
 				if tt.sentAgo != never {
 					a.SendStreamsAway()
 					time.Sleep(tt.sentAgo)

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/store"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 )
 
 // anyGeneration, passed as a generation, accepts a session that is attached to any connection or to none. All

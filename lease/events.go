@@ -1,6 +1,6 @@
 package lease
 
-import "github.com/lockkeeper/lockkeeper/znode"
+import "github.com/lockkeeper/lockkeeper/internal/model/znode"
 
 // A Subscriber is notified when a session ends or is attached to another connection, as soon as this
 // member's tree has applied the change. If the member reloads its whole tree from etcd's keys, it skips changes, and

@@ -4,8 +4,8 @@ import (
 	"context"
 	"strings"
 
-	"github.com/lockkeeper/lockkeeper/lease/deadline"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/deadline"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
 
 // maxClientBytes is how much of a client's name and version a session keeps. A browser's User-Agent has about 130 bytes.

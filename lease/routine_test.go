@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 )
 
 func TestOnlyRoutineKeepAlivesWaitForTheRegularRound(t *testing.T) {

@@ -29,8 +29,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
 
 // Default limits of a TTL, for [Config], and the TTL of clients that request none.

@@ -3,10 +3,10 @@ package lock
 import (
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/attempt"
-	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/model/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // Changed updates the Locker for one change of the tree, this member's copy of all znodes: it wakes waiters,

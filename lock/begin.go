@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/acquire"
-	"github.com/lockkeeper/lockkeeper/internal/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/model/attempt"
+	"github.com/lockkeeper/lockkeeper/lock/acquire"
 )
 
 // BeginAcquire is the first half of [Locker.Acquire], for a request with ClientKeepsAlive. It only queues the request:

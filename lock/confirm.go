@@ -3,8 +3,8 @@ package lock
 import (
 	"slices"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // A HoldID identifies a hold of a lock, an election or a semaphore.

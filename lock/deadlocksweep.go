@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lock/deadlock"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // While requests wait at a member, it lists all cycles from time to time. One such sweep serves all waiters, and also finds

@@ -11,9 +11,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 )
 
 func subscribe(t *testing.T, m *membertest.Member, prefix string, after *lock.EventID) *lock.Subscription {

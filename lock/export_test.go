@@ -1,6 +1,6 @@
 package lock
 
-import "github.com/lockkeeper/lockkeeper/internal/attempt"
+import "github.com/lockkeeper/lockkeeper/internal/model/attempt"
 
 // ShortWait is shortWait.
 var ShortWait = shortWait

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/store"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // maxToken is the highest token. JSON parsers that read numbers as float64 may round higher ones.

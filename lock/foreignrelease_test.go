@@ -4,11 +4,11 @@ import (
 	"errors"
 	"testing"
 
-	routes "github.com/lockkeeper/lockkeeper/internal/acquire"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/znode"
+	routes "github.com/lockkeeper/lockkeeper/lock/acquire"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 )
 
 func TestReleaseInTheHoldersSessionIsALossUnlessItIsTheHoldersOwn(t *testing.T) {

@@ -3,7 +3,7 @@ package lock
 import (
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
 
 // A group counts one wait and one hold for each grant of permits, as it does for a lock. A grant takes one of three forms:

@@ -1,8 +1,8 @@
 package lock
 
 import (
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // An election is a lock, and its leader can hand the lock over to a waiter of its choice. [znode.OpHandOver] lists

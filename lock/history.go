@@ -4,7 +4,7 @@ import (
 	"context"
 	"math"
 
-	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 )
 
 // A History has the last events of one name, which can be that of a lock, an election or a semaphore.

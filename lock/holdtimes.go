@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/notice"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/notice"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
 
 // DefaultHoldTimesKept is the default of [Config.HoldTimesKept], a number of locks.

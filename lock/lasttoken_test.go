@@ -4,9 +4,9 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 )
 
 // The lost cluster began a moment earlier, so its tokens are usually in the same epoch.

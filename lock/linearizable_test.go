@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/history"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/test/kit/history"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 )
 
 // TestLinearizable has callers at three members compete for two exclusive locks, separately and together,

@@ -5,8 +5,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/lockkeeper/lockkeeper/store"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 )
 
 // An Order says what [Locker.Longest] compares.

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/lifetime"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/internal/model/lifetime"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
 )
 
 // nextMillisecond returns when the clock shows another millisecond, so that changes before and after it have

@@ -9,9 +9,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/lockkeeper/lockkeeper/internal/lifetime"
+	"github.com/lockkeeper/lockkeeper/internal/model/lifetime"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // A scanFixture scans the locks of a treeFixture. at is the leader's time of day.

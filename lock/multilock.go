@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/model/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/store"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // AcquireAll acquires several locks or none, and returns the holds sorted by name. One commit adds the request to

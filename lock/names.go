@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/lockkeeper/lockkeeper/internal/barrierdata"
+	"github.com/lockkeeper/lockkeeper/internal/model/barrierdata"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/store"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // PathForCreate returns the path of the persistent znode called name, for a request that creates it if it is missing.

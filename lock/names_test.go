@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/barrier"
-	"github.com/lockkeeper/lockkeeper/data"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/lock/barrier"
+	"github.com/lockkeeper/lockkeeper/lock/data"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 )
 
 // creators are the requests that create the znode that they name.

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/lockkeeper/lockkeeper/internal/acquire"
-	"github.com/lockkeeper/lockkeeper/internal/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/model/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/lock/acquire"
 )
 
 // Release releases a hold, or removes a waiter from the queue. Of a reentrant hold, it releases one acquire:

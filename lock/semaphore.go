@@ -6,9 +6,9 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/lockkeeper/lockkeeper/internal/shell"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/text/shell"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // The semaphore called NAME is the znode /NAME. Its children "locks" and "leases" are those of Curator's

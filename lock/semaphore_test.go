@@ -10,11 +10,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
 )
 
 // permitRequest returns a request for n permits of a semaphore with limit 4.

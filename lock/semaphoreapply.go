@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
 
 // permitHolds has the holds of permits in this member's tree. The Locker's mutex guards it.

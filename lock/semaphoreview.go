@@ -4,9 +4,9 @@ import (
 	"context"
 	"iter"
 
-	"github.com/lockkeeper/lockkeeper/internal/attempt"
-	"github.com/lockkeeper/lockkeeper/store"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 )
 
 // snapshotPermits returns the snapshot of a semaphore's holder or waiter. position is 0 for a holder.

@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/internal/model/deadline"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/lease/deadline"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
 )
 
 func TestGraceCoversAShortWaitAndItsResponse(t *testing.T) {

@@ -3,9 +3,9 @@ package lock
 import (
 	"bytes"
 
-	"github.com/lockkeeper/lockkeeper/internal/attempt"
-	"github.com/lockkeeper/lockkeeper/internal/lifetime"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/model/lifetime"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
 
 // A standby waits to take over from another replica, perhaps for weeks. Its program works meanwhile and releases its other

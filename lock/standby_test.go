@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/acquire"
-	"github.com/lockkeeper/lockkeeper/internal/lifetime"
+	"github.com/lockkeeper/lockkeeper/internal/model/lifetime"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/lock/acquire"
 )
 
 // joinWith adds a contender with any data.

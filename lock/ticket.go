@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/model/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // ticketOf returns the ticket of a contender (a holder or waiter): its token, path and session, as

@@ -3,9 +3,9 @@ package lock
 import (
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/store"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // A Token is a fencing token. Protected resources use it to reject requests from former holders. It is the

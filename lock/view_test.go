@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 )
 
 func TestListPagesThroughLocks(t *testing.T) {

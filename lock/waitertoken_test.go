@@ -3,8 +3,8 @@ package lock_test
 import (
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 )
 
 // A grant gives permits a new token, but their client may know only the waiter's.

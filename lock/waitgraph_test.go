@@ -10,9 +10,9 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock/deadlock"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // A treeFixture is a tree of contenders that the test creates and deletes, as the store's apply loop

@@ -11,16 +11,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	acquiring "github.com/lockkeeper/lockkeeper/internal/acquire"
-	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/store"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/store"
-	"github.com/lockkeeper/lockkeeper/znode"
+	acquiring "github.com/lockkeeper/lockkeeper/lock/acquire"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/poll"
+	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
 )
 
 // A client that comes back after the withdrawal queues again only if its ticket is gone, and not lost.

@@ -7,10 +7,10 @@ import (
 	"encoding/json"
 	"unicode/utf8"
 
-	"github.com/lockkeeper/lockkeeper/internal/acquire"
-	"github.com/lockkeeper/lockkeeper/internal/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/model/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/lock/acquire"
 )
 
 // contenderData is the content of the znode of a contender (a holder or waiter), encoded as JSON. ZooKeeper clients

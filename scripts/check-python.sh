@@ -4,8 +4,8 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 python=$(scripts/python-env.sh)
-ruff=(--no-cache --config clients/python/pyproject.toml clients/python examples/apscheduler examples/languages/lock.py bench/testdata/*.py)
-ruff+=(internal/e2e/operations/testdata internal/e2e/churn/testdata)
+ruff=(--no-cache --config clients/python/pyproject.toml clients/python examples/apscheduler examples/languages/lock.py test/bench/testdata/*.py)
+ruff+=(test/e2e/operations/testdata test/e2e/churn/testdata)
 "$python" -m ruff check "${ruff[@]}"
 "$python" -m ruff format --diff "${ruff[@]}"
 cd clients/python

@@ -9,7 +9,7 @@ need() { # need COMMAND PACKAGE
 	command -v "$1" >/dev/null 2>&1 || missing+=("$2")
 }
 need ip iproute2                     # network namespaces
-need mkfs.ext4 e2fsprogs             # slow and full disks in internal/e2e/robustness
+need mkfs.ext4 e2fsprogs             # slow and full disks in test/e2e/robustness
 need curl curl                       # the commands in README.md
 need jq jq                           # examples/languages
 python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv) # clients/python
@@ -21,9 +21,9 @@ need openssl openssl                 # checks the certificates of "lockkeeper ce
 need chromium chromium               # opens web pages that attack a member
 need nginx nginx                     # the reverse proxy in docs/proxy.md
 need haproxy haproxy                 # the other proxy in docs/proxy.md
-need gunicorn gunicorn               # internal/e2e/appservers
+need gunicorn gunicorn               # test/e2e/appservers
 need cgi-fcgi libfcgi-bin            # sends that suite's requests to PHP-FPM
-need nft nftables                    # lost packets, and the balancer in internal/e2e/failover
+need nft nftables                    # lost packets, and the balancer in test/e2e/failover
 need strace strace                   # slow fsyncs
 need gcc gcc                         # the race detector
 need buildah buildah                 # builds the image
@@ -34,8 +34,8 @@ need promtool prometheus             # checks the alert rules; its server evalua
 need redis-server redis-server       # for comparison in bench/, which starts its own server
 need javac default-jdk-headless      # compiles clients/java, and other clients that use Apache Curator
 need mvn maven                       # builds clients/java, and downloads Apache Kafka, which Debian does not package
-command -v initdb >/dev/null 2>&1 || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql) # for internal/e2e/fencesql, which starts its own server
-compgen -G '/usr/sbin/php-fpm*' >/dev/null || missing+=(php-fpm) # internal/e2e/appservers
+command -v initdb >/dev/null 2>&1 || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql) # for test/e2e/fencesql, which starts its own server
+compgen -G '/usr/sbin/php-fpm*' >/dev/null || missing+=(php-fpm) # test/e2e/appservers
 [ -e /usr/share/java/postgresql.jar ] || missing+=(libpostgresql-jdbc-java) # the Java code in docs/fencing.md
 [ -e /usr/lib/rabbitmq/bin/rabbitmq-server ] || missing+=(rabbitmq-server) # examples/consumer
 [ -e /usr/share/java/curator-recipes.jar ] || missing+=(libcurator-recipes-java)

@@ -11,7 +11,7 @@ CGO_ENABLED=1 go build -race -o "$work/lockkeeper" ./cmd/lockkeeper
 # A member writes its reports to a file of its own at once, so that SIGKILL loses none.
 failed=0
 LK_TEST_MEMBER=$work/lockkeeper GORACE="log_path=$work/race atexit_sleep_ms=0" CGO_ENABLED=0 \
-	go test -count 1 -p 1 -parallel 1 -skip '^TestTimed' -timeout 3h ./internal/e2e/faults ./internal/e2e/operations "$@" || failed=1
+	go test -count 1 -p 1 -parallel 1 -skip '^TestTimed' -timeout 3h ./test/e2e/faults ./test/e2e/operations "$@" || failed=1
 if compgen -G "$work/race.*" >/dev/null; then
 	cat "$work"/race.*
 	echo "race-members: members have reported races" >&2

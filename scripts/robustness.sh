@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs a test of internal/e2e/robustness: scripts/robustness.sh TEST DURATION [SEED]
+# Runs a test of test/e2e/robustness: scripts/robustness.sh TEST DURATION [SEED]
 #
 # Reports, and after a violation also logs, counters and failed histories, are saved below bin/robustness.
 set -euo pipefail
@@ -8,4 +8,4 @@ scripts/install-test-deps.sh
 make --no-print-directory build
 mkdir -p bin/robustness
 export ROBUSTNESS_DURATION=$2 ROBUSTNESS_SEED=${3:-$RANDOM$RANDOM} LK_TEST_PROGRAM=$PWD/bin/lockkeeper
-exec "${GO:-go}" test ./internal/e2e/robustness -run "^$1\$" -v -count=1 -timeout 0 -artifacts -outputdir "$PWD/bin/robustness"
+exec "${GO:-go}" test ./test/e2e/robustness -run "^$1\$" -v -count=1 -timeout 0 -artifacts -outputdir "$PWD/bin/robustness"

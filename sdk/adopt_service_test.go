@@ -10,8 +10,8 @@ import (
 	"net/url"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/sdk"
+	"github.com/lockkeeper/lockkeeper/test/kit/httpcall"
 )
 
 // acquireOverREST acquires something for a session over REST, and returns its token. more contains further

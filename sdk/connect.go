@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
-	"github.com/lockkeeper/lockkeeper/internal/version"
+	"github.com/lockkeeper/lockkeeper/internal/network/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
+	"github.com/lockkeeper/lockkeeper/internal/system/version"
 )
 
 const (

@@ -16,8 +16,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/fakemember"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
+	"github.com/lockkeeper/lockkeeper/test/kit/fakemember"
+	"github.com/lockkeeper/lockkeeper/test/kit/poll"
 )
 
 func TestBadEndpointErrorSaysWhatToWrite(t *testing.T) {

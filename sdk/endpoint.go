@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/network/memberhttp"
 )
 
 // defaultPort is the default port of a member's HTTP API (--http-listen).

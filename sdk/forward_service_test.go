@@ -14,12 +14,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/httpapi/restframe"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/restframe"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/frametest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/sdk"
+	"github.com/lockkeeper/lockkeeper/test/kit/frametest"
+	"github.com/lockkeeper/lockkeeper/test/kit/httpcall"
+	"github.com/lockkeeper/lockkeeper/test/kit/poll"
 )
 
 // A forwarder is a client as a sidecar has it, behind a proxy. Its keepalives are too rare to find a missing hold.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/job"
+	"github.com/lockkeeper/lockkeeper/internal/model/job"
 )
 
 // ErrTooSoon means that the gap after the start of a job's last run is not over. See [TooSoonError].

@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/job"
+	"github.com/lockkeeper/lockkeeper/internal/model/job"
 )
 
 // RecordFailedStart replaces [Mutex.StartRun] on a machine that cannot run the job, for example because its program is

@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/job"
+	"github.com/lockkeeper/lockkeeper/internal/model/job"
 )
 
 // A RunResult says what became of a run of a scheduled job.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/sdk"
+	"github.com/lockkeeper/lockkeeper/test/kit/httpcall"
 )
 
 func wantLastRun(t *testing.T, c *sdk.Client, name string, want sdk.RunResult) sdk.LastRun {

@@ -7,7 +7,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/job"
+	"github.com/lockkeeper/lockkeeper/internal/model/job"
 )
 
 // justDialed is the time after Dial in which the call of a job counts as the reason for that Dial.

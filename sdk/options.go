@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
-	"github.com/lockkeeper/lockkeeper/internal/restframe"
+	"github.com/lockkeeper/lockkeeper/httpapi/restframe"
+	"github.com/lockkeeper/lockkeeper/internal/network/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
 )
 
 // The defaults of the options: DefaultTTL for [WithTTL], and so on. DefaultRedialMin and DefaultRedialMax

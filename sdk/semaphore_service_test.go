@@ -5,8 +5,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/sdk"
+	"github.com/lockkeeper/lockkeeper/test/kit/poll"
 )
 
 func TestForcedReleaseTakesThePermitsOfOneHold(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
+	"github.com/lockkeeper/lockkeeper/test/kit/poll"
 )
 
 // Files named *_service_test.go test the client against the member that TestMain starts.

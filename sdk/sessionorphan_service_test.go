@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/relaytest"
 	"github.com/lockkeeper/lockkeeper/sdk"
+	"github.com/lockkeeper/lockkeeper/test/kit/poll"
+	"github.com/lockkeeper/lockkeeper/test/kit/relaytest"
 )
 
 func TestOrphanedSessionKeepsItsLocksUntilItExpires(t *testing.T) {

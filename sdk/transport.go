@@ -10,7 +10,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/network/memberhttp"
 )
 
 // A transport sends and receives messages. Each contains one or more frames of package wire.

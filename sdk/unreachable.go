@@ -15,7 +15,7 @@ import (
 	"syscall"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/network/memberhttp"
 )
 
 // An UnreachableError reports why no member could be reached. It matches [ErrUnreachable] and Err. Its text

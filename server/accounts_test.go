@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/freeport"
+	"github.com/lockkeeper/lockkeeper/test/kit/httpcall"
+	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 )
 

@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/test/kit/freeport"
+	"github.com/lockkeeper/lockkeeper/test/kit/httpcall"
+	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/zktest"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
-	"github.com/lockkeeper/lockkeeper/zkapi/zktest"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // forAnonymousClients runs a test at a member without accounts, and at one whose anonymous clients are operators.

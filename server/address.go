@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/store/record"
+	"github.com/lockkeeper/lockkeeper/internal/store/record"
 )
 
 // PeerURL returns the URL on which this member listens for raft traffic.

@@ -13,10 +13,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
 	"github.com/lockkeeper/lockkeeper/server"
+	"github.com/lockkeeper/lockkeeper/test/kit/certtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
 )
 
 // shortDir returns a temporary directory whose path is short enough for a socket.

@@ -19,13 +19,13 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/server"
+	"github.com/lockkeeper/lockkeeper/test/kit/freeport"
+	"github.com/lockkeeper/lockkeeper/test/kit/httpcall"
+	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/zktest"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
-	"github.com/lockkeeper/lockkeeper/zkapi/zktest"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // An auditedMember is a running member that asks for accounts and audits everything.

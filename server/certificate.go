@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/pemfile"
+	"github.com/lockkeeper/lockkeeper/internal/network/pemfile"
 )
 
 const (

@@ -13,9 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/pemfile"
-	"github.com/lockkeeper/lockkeeper/internal/pemfile/pemcopy"
-	"github.com/lockkeeper/lockkeeper/quorum"
+	"github.com/lockkeeper/lockkeeper/internal/network/pemfile"
+	"github.com/lockkeeper/lockkeeper/internal/network/pemfile/pemcopy"
+	"github.com/lockkeeper/lockkeeper/internal/quorum"
 )
 
 // certificates has all certificate files of a member. A field is nil if its flags are not set.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/certtest"
 )
 
 const day = 24 * time.Hour

@@ -3,7 +3,7 @@ package server
 import (
 	"context"
 
-	"github.com/lockkeeper/lockkeeper/internal/health"
+	"github.com/lockkeeper/lockkeeper/internal/model/health"
 )
 
 // disconnect makes clients move to another member, as the verdict on this member's health demands.

@@ -11,8 +11,8 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
 )
 
 // openStream returns a stream whose HELLO is answered.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/lockkeeper/lockkeeper/quorum"
+	"github.com/lockkeeper/lockkeeper/internal/quorum"
 )
 
 // ErrDataDirInUse is returned by [Run] if another process uses the data directory.

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/acquire"
-	"github.com/lockkeeper/lockkeeper/quorum"
+	"github.com/lockkeeper/lockkeeper/internal/quorum"
+	"github.com/lockkeeper/lockkeeper/lock/acquire"
 )
 
 // A member shuts down in steps. prepareShutdown reports the shutdown on /readyz, transfers leadership and

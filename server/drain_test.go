@@ -15,11 +15,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/server"
+	"github.com/lockkeeper/lockkeeper/test/kit/freeport"
+	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/zktest"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
-	"github.com/lockkeeper/lockkeeper/zkapi/zktest"
 )
 
 // TestDrainDelayOfEveryReadyMember stops a member that has just joined, as soon as /readyz reports it as ready. The first

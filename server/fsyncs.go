@@ -3,7 +3,7 @@ package server
 import (
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/quorum"
+	"github.com/lockkeeper/lockkeeper/internal/quorum"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/quorum"
+	"github.com/lockkeeper/lockkeeper/internal/quorum"
 )
 
 func TestMedianFsync(t *testing.T) {

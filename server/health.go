@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi"
-	"github.com/lockkeeper/lockkeeper/store"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 )
 
 // stallElections is the number of election timeouts after which a member without progress counts as stalled.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/lockkeeper/lockkeeper/access"
 	"github.com/lockkeeper/lockkeeper/httpapi"
+	"github.com/lockkeeper/lockkeeper/internal/access"
 )
 
 // listenHTTP opens the listeners of the HTTP API that are enabled. It runs before all other parts start, so that a

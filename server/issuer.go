@@ -8,11 +8,11 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/access/issuer"
-	"github.com/lockkeeper/lockkeeper/internal/pemfile"
-	"github.com/lockkeeper/lockkeeper/internal/redact"
-	"github.com/lockkeeper/lockkeeper/notice"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/access/issuer"
+	"github.com/lockkeeper/lockkeeper/internal/model/notice"
+	"github.com/lockkeeper/lockkeeper/internal/network/pemfile"
+	"github.com/lockkeeper/lockkeeper/internal/text/redact"
 )
 
 // An OIDC describes the JWTs with which clients can authenticate. Without an Issuer, no JWT is accepted.

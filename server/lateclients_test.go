@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/notice"
+	"github.com/lockkeeper/lockkeeper/internal/model/notice"
 )
 
 func TestHostOfAClient(t *testing.T) {

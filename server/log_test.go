@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
 )
 
 // Log collectors drop an entry that has a key twice, or keep either value.

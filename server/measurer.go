@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/notice"
-	"github.com/lockkeeper/lockkeeper/quorum"
+	"github.com/lockkeeper/lockkeeper/internal/model/notice"
+	"github.com/lockkeeper/lockkeeper/internal/quorum"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
 )
 
 const (

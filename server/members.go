@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/lockkeeper/lockkeeper/httpapi"
+	"github.com/lockkeeper/lockkeeper/internal/quorum"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/quorum"
 )
 
 // A members implements [httpapi.Members].

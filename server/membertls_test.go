@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/server"
+	"github.com/lockkeeper/lockkeeper/test/kit/certtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
 )
 
 // One company CA is above both the members and the clients, and no file of a member shows that.

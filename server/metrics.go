@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/lockkeeper/lockkeeper/internal/logqueue"
+	"github.com/lockkeeper/lockkeeper/internal/system/logqueue"
 )
 
 // registerMetrics adds the metrics of this package to r.

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/server"
+	"github.com/lockkeeper/lockkeeper/test/kit/certtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
 )
 
 func TestMemberReportsThatItsCertificateExpires(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/lockkeeper/lockkeeper/internal/pemfile"
-	"github.com/lockkeeper/lockkeeper/internal/smallfile"
+	"github.com/lockkeeper/lockkeeper/internal/network/pemfile"
+	"github.com/lockkeeper/lockkeeper/internal/system/smallfile"
 )
 
 // ReadCertificates returns the certificates in a PEM file, at least one. As for the files of [Config.HTTPTLS], it

@@ -14,27 +14,27 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/access/issuer"
-	"github.com/lockkeeper/lockkeeper/api"
-	"github.com/lockkeeper/lockkeeper/barrier"
-	"github.com/lockkeeper/lockkeeper/data"
 	"github.com/lockkeeper/lockkeeper/election"
 	"github.com/lockkeeper/lockkeeper/httpapi"
 	"github.com/lockkeeper/lockkeeper/httpapi/console"
-	"github.com/lockkeeper/lockkeeper/internal/damage"
-	"github.com/lockkeeper/lockkeeper/internal/job/jobindex"
-	"github.com/lockkeeper/lockkeeper/internal/mismatch"
-	"github.com/lockkeeper/lockkeeper/internal/openfiles"
-	"github.com/lockkeeper/lockkeeper/internal/stored"
-	"github.com/lockkeeper/lockkeeper/internal/usage"
+	"github.com/lockkeeper/lockkeeper/httpapi/service"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/access/issuer"
+	"github.com/lockkeeper/lockkeeper/internal/access/usage"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/network/openfiles"
+	"github.com/lockkeeper/lockkeeper/internal/quorum"
+	"github.com/lockkeeper/lockkeeper/internal/quorum/damage"
+	"github.com/lockkeeper/lockkeeper/internal/store"
+	"github.com/lockkeeper/lockkeeper/internal/store/record"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/quorum"
-	"github.com/lockkeeper/lockkeeper/store"
-	"github.com/lockkeeper/lockkeeper/store/record"
+	"github.com/lockkeeper/lockkeeper/lock/barrier"
+	"github.com/lockkeeper/lockkeeper/lock/data"
+	"github.com/lockkeeper/lockkeeper/lock/jobindex"
+	"github.com/lockkeeper/lockkeeper/lock/mismatch"
+	"github.com/lockkeeper/lockkeeper/lock/stored"
 	"github.com/lockkeeper/lockkeeper/zkapi"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // closeTimeout limits the close of the embedded etcd, which is the last part to close.
@@ -327,9 +327,9 @@ func (m *member) openCore(ctx context.Context) (err error) {
 	m.noticeWatch = newNoticeWatch(m)
 	m.noticeWatch.register(metrics)
 	m.api, err = httpapi.New(httpapi.Config{
-		Services: api.Services{
+		Services: service.Services{
 			Sessions: m.sessions, Locks: m.locks, Fences: m.locks, Names: m.locks, Barriers: m.barriers, Values: m.values, Elections: m.elections,
-			Subscribe: api.Subscriber(m.locks.Subscribe), WaitFresh: m.store.WaitFresh,
+			Subscribe: service.Subscriber(m.locks.Subscribe), WaitFresh: m.store.WaitFresh,
 		},
 		Accounts: m.accounts(), AccountManager: &access.Manager{Store: m.store}, Audit: m.audit, Usage: m.usage, Jobs: m.jobs,
 		Stored:  &stored.Names{Store: m.store, Locks: m.locks, Jobs: m.jobs},

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/lockkeeper/lockkeeper/internal/share"
-	"github.com/lockkeeper/lockkeeper/notice"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/access/share"
+	"github.com/lockkeeper/lockkeeper/internal/model/notice"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
 
 // shares measures how much of their shares the accounts use, by this member's limits. The result is zero without

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/damage"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/quorum/damage"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 )
 
 // The time of each call runs out as soon as the member asks another one over HTTP, which a read index does not need.

@@ -13,11 +13,11 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/httpapi"
 	"github.com/lockkeeper/lockkeeper/httpapi/console"
-	"github.com/lockkeeper/lockkeeper/internal/idleconn"
-	"github.com/lockkeeper/lockkeeper/internal/openfiles"
-	"github.com/lockkeeper/lockkeeper/quorum"
-	"github.com/lockkeeper/lockkeeper/store"
-	"github.com/lockkeeper/lockkeeper/store/record"
+	"github.com/lockkeeper/lockkeeper/internal/network/idleconn"
+	"github.com/lockkeeper/lockkeeper/internal/network/openfiles"
+	"github.com/lockkeeper/lockkeeper/internal/quorum"
+	"github.com/lockkeeper/lockkeeper/internal/store"
+	"github.com/lockkeeper/lockkeeper/internal/store/record"
 )
 
 // A startupProbes answers health probes and serves the web console on the HTTP listeners while the member waits for

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
-	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/internal/store"
+	"github.com/lockkeeper/lockkeeper/test/kit/certtest"
 )
 
 // validConfig returns the default configuration with the one setting that it lacks.

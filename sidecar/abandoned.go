@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/attempt"
-	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/model/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
 	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/sidecar/internal/ledger"
 )

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/relaytest"
 	"github.com/lockkeeper/lockkeeper/sidecar/internal/presence"
+	"github.com/lockkeeper/lockkeeper/test/kit/relaytest"
 )
 
 // stopInBackground stops a sidecar. The function that it returns waits for that, and returns how long it has taken.

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
-	"github.com/lockkeeper/lockkeeper/internal/restframe"
+	"github.com/lockkeeper/lockkeeper/httpapi/restframe"
+	"github.com/lockkeeper/lockkeeper/internal/network/memberhttp"
 )
 
 // sendAttempt sends a request once. If the sidecar has chosen the request's id, it numbers the attempts, so that one which

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/internal/restframe"
+	"github.com/lockkeeper/lockkeeper/httpapi/restframe"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 

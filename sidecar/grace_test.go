@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/relaytest"
+	"github.com/lockkeeper/lockkeeper/test/kit/relaytest"
 )
 
 const (

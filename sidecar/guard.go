@@ -6,7 +6,7 @@ import (
 	"os"
 	"strconv"
 
-	"github.com/lockkeeper/lockkeeper/internal/supervise"
+	"github.com/lockkeeper/lockkeeper/internal/system/supervise"
 )
 
 // guardArgument is the first argument of a program that [Run] has started as the guard of a hook.

@@ -13,9 +13,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/lockkeeper/lockkeeper/internal/probe"
-	"github.com/lockkeeper/lockkeeper/internal/redact"
-	"github.com/lockkeeper/lockkeeper/internal/safejson"
+	"github.com/lockkeeper/lockkeeper/internal/network/probe"
+	"github.com/lockkeeper/lockkeeper/internal/text/redact"
+	"github.com/lockkeeper/lockkeeper/internal/text/safejson"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/lockkeeper/lockkeeper/internal/redact"
-	"github.com/lockkeeper/lockkeeper/internal/supervise"
+	"github.com/lockkeeper/lockkeeper/internal/system/supervise"
+	"github.com/lockkeeper/lockkeeper/internal/text/redact"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 

@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/network/memberhttp"
 )
 
 // newHTTPClient returns a client for configured URLs. It uses no proxy and follows no redirects.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/fakemember"
+	"github.com/lockkeeper/lockkeeper/test/kit/fakemember"
 )
 
 // Rejected requests must not affect earlier requests, holds and streams.

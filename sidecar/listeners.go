@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/idleconn"
-	"github.com/lockkeeper/lockkeeper/internal/probe"
+	"github.com/lockkeeper/lockkeeper/internal/network/idleconn"
+	"github.com/lockkeeper/lockkeeper/internal/network/probe"
 )
 
 // Addresses are the addresses of a running sidecar, with the actual ports. An address is empty if its

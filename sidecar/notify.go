@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/internal/redact"
-	"github.com/lockkeeper/lockkeeper/internal/safejson"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
+	"github.com/lockkeeper/lockkeeper/internal/text/redact"
+	"github.com/lockkeeper/lockkeeper/internal/text/safejson"
 	"github.com/lockkeeper/lockkeeper/sidecar/internal/presence"
 )
 

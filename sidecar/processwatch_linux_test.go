@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
 )
 
 func TestProcessYoungerThanItsPIDFileIsNotTheApplication(t *testing.T) {

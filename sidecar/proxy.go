@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/httpapi/restframe"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/restframe"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/relaytest"
 	"github.com/lockkeeper/lockkeeper/sdk/sdktest"
+	"github.com/lockkeeper/lockkeeper/test/kit/relaytest"
 )
 
 // The sidecar adds the parameters that the application leaves out: session, request id, owner and token.

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/httpapi/restframe"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/restframe"
 	"github.com/lockkeeper/lockkeeper/sidecar/internal/ledger"
 )
 

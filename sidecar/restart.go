@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/lifetime"
+	"github.com/lockkeeper/lockkeeper/internal/model/lifetime"
 	"github.com/lockkeeper/lockkeeper/sidecar/internal/presence"
 )
 

@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
 	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/server"
+	"github.com/lockkeeper/lockkeeper/test/kit/freeport"
+	"github.com/lockkeeper/lockkeeper/test/kit/httpcall"
 )
 
 // asUser starts a member that requires accounts, and connects sidecars to it with the role user, for the names below "orders".

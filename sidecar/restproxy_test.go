@@ -10,9 +10,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/httpapi/restframe"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/restframe"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/frametest"
+	"github.com/lockkeeper/lockkeeper/test/kit/frametest"
 )
 
 // A restHandler gets the request in a REST frame, and writes the response that the sidecar receives. member sends the request on

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/relaytest"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
+	"github.com/lockkeeper/lockkeeper/test/kit/relaytest"
 )
 
 func TestHoldSurvivesLateAnswers(t *testing.T) {

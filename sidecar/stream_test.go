@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/httpapi/restframe"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/internal/acquire"
-	"github.com/lockkeeper/lockkeeper/internal/restframe"
+	"github.com/lockkeeper/lockkeeper/lock/acquire"
 )
 
 // A cuttableSidecar is a sidecar whose streams a test can end. Its session outlasts the test.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/supervise"
+	"github.com/lockkeeper/lockkeeper/internal/system/supervise"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/lockkeeper/lockkeeper/internal/attempt"
+	"github.com/lockkeeper/lockkeeper/internal/model/attempt"
 )
 
 var errEarlierRequest = errors.New("an earlier request for this name is still unfinished")

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
-	"github.com/lockkeeper/lockkeeper/internal/redact"
+	"github.com/lockkeeper/lockkeeper/internal/text/redact"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
 
 // Package znode has a text for each code that ZooKeeper clients receive, with two exceptions. A member sends -1 for errors

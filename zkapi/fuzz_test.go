@@ -6,8 +6,8 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // maxHeapGrowth is how much larger the heap may be after an input than before the first one. It is far more

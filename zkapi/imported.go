@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/store"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // errOutdatedImport closes the connection of a client that has seen changes in ZooKeeper which the import lacks. The

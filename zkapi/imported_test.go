@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/test/kit/zktest"
 	"github.com/lockkeeper/lockkeeper/zkapi"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
-	"github.com/lockkeeper/lockkeeper/zkapi/zktest"
 )
 
-// Anyone can compute this password from the owner in a znode's Stat. internal/e2e/operations tests imported sessions.
+// Anyone can compute this password from the owner in a znode's Stat. test/e2e/operations tests imported sessions.
 func TestOnlyImportedSessionsAcceptApachePassword(t *testing.T) {
 	if got := hex.EncodeToString(zkapi.ApachePassword(72058431572475905)); got != "6230d937d0fb02e23a3325d8cd1c10eb" {
 		t.Fatalf("the password is %s; want that of Apache ZooKeeper 3.8", got)

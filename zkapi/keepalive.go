@@ -5,14 +5,14 @@ import (
 	"errors"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
 )
 
 // For each client, the member sends the leader at most one keepalive per keepAliveInterval, or per tenth of the
 // session timeout if that is shorter. It sends more only while confirmations are late. So the last keepalive
 // may be up to one such interval older than the client's last message. After the timeout, the leader waits for more
-// than this interval (see Grace in package lease/deadline), so no session expires earlier than one timeout after the
+// than this interval (see Grace in package internal/model/deadline), so no session expires earlier than one timeout after the
 // client's last message.
 const keepAliveInterval = 500 * time.Millisecond
 

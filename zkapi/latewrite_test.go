@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/membertest"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 	"github.com/lockkeeper/lockkeeper/zkapi"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 func TestConnectionEndsWithItsSessionOrItsStore(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
 
 // A limit identifies a configured maximum. A client that exceeds it loses its connection, or its request is rejected.

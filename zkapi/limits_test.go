@@ -11,9 +11,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/lockkeeper/lockkeeper/internal/openfiles"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/quorumtest"
+	"github.com/lockkeeper/lockkeeper/internal/network/openfiles"
 	"github.com/lockkeeper/lockkeeper/lease"
+	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
 	"github.com/lockkeeper/lockkeeper/zkapi"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 )

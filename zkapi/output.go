@@ -3,8 +3,8 @@ package zkapi
 import (
 	"context"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // Notify is part of [znode.Watcher]. It queues an event, and is called inside the store's apply loop.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
 
 func TestExceededQuotaIsLoggedOncePerMinute(t *testing.T) {

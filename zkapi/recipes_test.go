@@ -13,7 +13,7 @@ const (
 )
 
 // clientTestDirs are the directories of the tests that use ZooKeeper's clients.
-var clientTestDirs = []string{"../internal/e2e/zkclients", "../internal/e2e/faults"}
+var clientTestDirs = []string{"../test/e2e/zkclients", "../test/e2e/faults"}
 
 // TestRecipes checks that the table in the documentation matches the recipes, that each cell has either
 // tests or a reason for having none, and that the tests exist.

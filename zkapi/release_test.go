@@ -4,8 +4,8 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // The session creates its znodes with rights, and then continues without any, as if accounts had become required.

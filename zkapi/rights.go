@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/access"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // On a listener that asks for accounts, a client logs in with a certificate, or with the scheme digest and the name and

@@ -11,13 +11,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/server"
+	"github.com/lockkeeper/lockkeeper/test/kit/certtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/zktest"
 	"github.com/lockkeeper/lockkeeper/zkapi"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
-	"github.com/lockkeeper/lockkeeper/zkapi/zktest"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // A protected is a member that asks for accounts. Its port accepts connections with and without TLS.

@@ -32,9 +32,9 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/lockkeeper/lockkeeper/internal/share"
+	"github.com/lockkeeper/lockkeeper/internal/access/share"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lease"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // A Server serves ZooKeeper clients at one member. It is safe for concurrent use.

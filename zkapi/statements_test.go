@@ -26,7 +26,7 @@ const (
 
 // testDirs are the directories whose tests refer to statements. A subtest refers to the numbers at the
 // start of its name, a test to those after the word "shows" in its doc comment.
-var testDirs = []string{".", "../internal/e2e/zkclients", "differential", "../internal/e2e/faults"}
+var testDirs = []string{".", "../test/e2e/zkclients", "../test/e2e/differential", "../test/e2e/faults"}
 
 // TestStatements checks that the list in STATEMENTS.md matches the statements and the tests that refer
 // to them, and that each statement has a test or a reason for having none.

@@ -3,7 +3,7 @@ package zkapi
 import (
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
 
 const (

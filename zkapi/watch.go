@@ -3,8 +3,8 @@ package zkapi
 import (
 	"strings"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // usesWatches reports whether a request sets, checks or removes watches.

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/store"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/store"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // startWrite submits a write to the store, at once or later; see deferWrite. It answers two kinds itself: an empty

@@ -3,8 +3,8 @@ package zkapi
 import (
 	"strings"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // A client may send many requests without waiting for replies, and they must take effect in order. The connection's

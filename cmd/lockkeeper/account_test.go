@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/fakemember"
+	"github.com/lockkeeper/lockkeeper/test/kit/fakemember"
 )
 
 // The member is scripted, because the other change must arrive exactly between the command's read and its write.

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
 	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/sdk/sdktest"
+	"github.com/lockkeeper/lockkeeper/test/kit/poll"
 )
 
 // A pipelineScene is a member at which the lock "staging" is held.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
+	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
 )
 
 // OpenSSL must accept the certificates for each use and name, also by strict rules.

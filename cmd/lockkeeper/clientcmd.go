@@ -16,7 +16,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/network/memberhttp"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 

@@ -19,8 +19,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/fakemember"
+	"github.com/lockkeeper/lockkeeper/internal/network/memberhttp"
+	"github.com/lockkeeper/lockkeeper/test/kit/fakemember"
 )
 
 // command runs one command line against a fake member.

@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/lockkeeper/lockkeeper/internal/shell"
+	"github.com/lockkeeper/lockkeeper/internal/text/shell"
 )
 
 // A member that misses its data bootstraps a new cluster at the same address, and grants held locks again. So the default data

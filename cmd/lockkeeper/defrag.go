@@ -12,7 +12,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
-	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
 )
 
 // A defragResult is the response of POST /v1/defrag.

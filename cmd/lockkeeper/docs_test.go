@@ -145,7 +145,7 @@ func TestFlagsInMessagesExist(t *testing.T) {
 	flags := allFlags()
 	flags["client-cert-auth"] = true // in a message of etcd that a member does not log
 	found := 0
-	for _, pkg := range []string{"barrier", "cmd/lockkeeper", "election", "httpapi", "lease", "lock", "notice", "quorum", "server", "sidecar", "store", "data", "streamapi", "zkapi"} {
+	for _, pkg := range []string{"cmd/lockkeeper", "election", "httpapi", "lease", "lock", "internal/model/notice", "internal/quorum", "server", "sidecar", "internal/store", "zkapi"} {
 		err := filepath.WalkDir(filepath.Join("..", "..", pkg), func(path string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err

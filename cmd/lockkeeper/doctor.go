@@ -14,7 +14,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
-	"github.com/lockkeeper/lockkeeper/notice"
+	"github.com/lockkeeper/lockkeeper/internal/model/notice"
 )
 
 func newDoctor(a *app) *cobra.Command {

@@ -18,7 +18,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/zoocfg"
-	"github.com/lockkeeper/lockkeeper/internal/zkimport"
+	"github.com/lockkeeper/lockkeeper/zkapi/zkimport"
 )
 
 // shownZnodes is how many znodes a list in the output of the import commands has. Their JSON has all.

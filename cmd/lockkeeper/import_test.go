@@ -11,7 +11,7 @@ import (
 )
 
 func TestImportWritesOnlyCompleteSnapshots(t *testing.T) {
-	const files = "../../internal/zkimport/zkdata/testdata/3.8-plain"
+	const files = "../../zkapi/zkimport/zkdata/testdata/3.8-plain"
 	dir, foreign := t.TempDir(), t.TempDir()
 	for _, name := range []string{"snapshot.1", "log.1"} {
 		if err := os.WriteFile(filepath.Join(foreign, name), []byte("<!doctype html>"), 0o600); err != nil {
@@ -55,7 +55,7 @@ func TestImportWritesOnlyCompleteSnapshots(t *testing.T) {
 
 func TestImportNeedsAMajorityOfTheServersInZooCfg(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("../../internal/zkimport/zkdata/testdata/3.8-plain/version-2")); err != nil {
+	if err := os.CopyFS(dir, os.DirFS("../../zkapi/zkimport/zkdata/testdata/3.8-plain/version-2")); err != nil {
 		t.Fatal(err)
 	}
 	const zooCfg = "clientPort=2181\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\n"

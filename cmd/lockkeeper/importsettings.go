@@ -10,7 +10,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/zoocfg"
-	"github.com/lockkeeper/lockkeeper/internal/zkimport"
+	"github.com/lockkeeper/lockkeeper/zkapi/zkimport"
 )
 
 // An importMembers has the settings of the members that will serve an import.

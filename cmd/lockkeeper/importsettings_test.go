@@ -17,7 +17,7 @@ func TestCheckPrintsTheChoiceAboutAccounts(t *testing.T) {
 		t.Fatal(err)
 	}
 	var check bytes.Buffer
-	args := []string{"import", "zookeeper", "--check", "../../internal/zkimport/zkdata/testdata/3.8-plain", "--zoo-cfg", zooCfg}
+	args := []string{"import", "zookeeper", "--check", "../../zkapi/zkimport/zkdata/testdata/3.8-plain", "--zoo-cfg", zooCfg}
 	if err := run(t.Context(), args, nil, &check, io.Discard); err != nil {
 		t.Fatalf("%v\n%s", err, &check)
 	}
@@ -49,7 +49,7 @@ func TestServeAcceptsTheSettingsThatCheckPrints(t *testing.T) {
 		"maxClientCnxns=0\njute.maxbuffer=9000000\nenforceQuota=true\n4lw.commands.whitelist=*\n"+
 		"ssl.keyStore.password=hunter2\nDigestAuthenticationProvider.superDigest=super:hunter2\n")
 	var check, warnings, serve bytes.Buffer
-	const files = "../../internal/zkimport/zkdata/testdata/3.8-plain"
+	const files = "../../zkapi/zkimport/zkdata/testdata/3.8-plain"
 	args := []string{"import", "zookeeper", "--check", files, "--zoo-cfg", zooCfg, "--zookeeper-max-buffer-bytes", "2000000"}
 	if err := run(t.Context(), args, nil, &check, &warnings); err != nil {
 		t.Fatalf("%v\n%s", err, &check)

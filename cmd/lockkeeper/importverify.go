@@ -13,10 +13,10 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
-	"github.com/lockkeeper/lockkeeper/internal/smallfile"
-	"github.com/lockkeeper/lockkeeper/internal/zkimport"
-	"github.com/lockkeeper/lockkeeper/internal/zkimport/zkverify"
+	"github.com/lockkeeper/lockkeeper/internal/network/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/system/smallfile"
+	"github.com/lockkeeper/lockkeeper/zkapi/zkimport"
+	"github.com/lockkeeper/lockkeeper/zkapi/zkimport/zkverify"
 )
 
 // A verifyConfig has the flags of 'import verify'.

@@ -15,7 +15,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
-	"github.com/lockkeeper/lockkeeper/internal/job"
+	"github.com/lockkeeper/lockkeeper/internal/model/job"
 )
 
 // A queueEntry is a holder or a waiter of a lock.

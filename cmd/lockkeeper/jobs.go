@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
-	"github.com/lockkeeper/lockkeeper/internal/job"
+	"github.com/lockkeeper/lockkeeper/internal/model/job"
 )
 
 // A jobRow is an entry of GET /v1/jobs.

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/grpc/grpclog"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
-	"github.com/lockkeeper/lockkeeper/internal/redact"
-	"github.com/lockkeeper/lockkeeper/internal/safejson"
+	"github.com/lockkeeper/lockkeeper/internal/text/redact"
+	"github.com/lockkeeper/lockkeeper/internal/text/safejson"
 )
 
 // A logConfig has the flags --log-format and --log-level.

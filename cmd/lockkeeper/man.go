@@ -15,7 +15,7 @@ import (
 	"github.com/lockkeeper/lockkeeper"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/manual"
-	"github.com/lockkeeper/lockkeeper/internal/shell"
+	"github.com/lockkeeper/lockkeeper/internal/text/shell"
 )
 
 // newMan returns the hidden command that writes the man pages, which are shipped with each version of Lockkeeper.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/manual"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/buildtest"
 )
 
 // Alert rules, charts, clients and copies of the OpenAPI description stay in use after an upgrade of the members.

@@ -18,7 +18,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/doctor"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/manual"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
-	"github.com/lockkeeper/lockkeeper/notice"
+	"github.com/lockkeeper/lockkeeper/internal/model/notice"
 )
 
 func readManual(t *testing.T) *manual.Manual {

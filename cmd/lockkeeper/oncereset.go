@@ -10,8 +10,8 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
-	"github.com/lockkeeper/lockkeeper/internal/job"
-	"github.com/lockkeeper/lockkeeper/internal/shell"
+	"github.com/lockkeeper/lockkeeper/internal/model/job"
+	"github.com/lockkeeper/lockkeeper/internal/text/shell"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
-	"github.com/lockkeeper/lockkeeper/internal/logqueue"
-	"github.com/lockkeeper/lockkeeper/internal/redact"
+	"github.com/lockkeeper/lockkeeper/internal/system/logqueue"
+	"github.com/lockkeeper/lockkeeper/internal/text/redact"
 )
 
 // newRoot lists the commands in the order of the help: those that are used most come first.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
+	"github.com/lockkeeper/lockkeeper/test/kit/poll"
 )
 
 // A shell stands for the test process. The members run side by side, so each needs ports of its own.

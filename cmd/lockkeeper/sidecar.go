@@ -17,7 +17,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/heap"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/runner"
-	"github.com/lockkeeper/lockkeeper/internal/supervise"
+	"github.com/lockkeeper/lockkeeper/internal/system/supervise"
 	"github.com/lockkeeper/lockkeeper/sidecar"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/settings"
-	"github.com/lockkeeper/lockkeeper/internal/redact"
+	"github.com/lockkeeper/lockkeeper/internal/text/redact"
 	"github.com/lockkeeper/lockkeeper/sidecar"
 )
 

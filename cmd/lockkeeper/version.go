@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
-	source "github.com/lockkeeper/lockkeeper/internal/version"
+	source "github.com/lockkeeper/lockkeeper/internal/system/version"
 )
 
 // A build describes this binary.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/buildtest"
 )
 
 // releasedTag selects the binary of 0.11.0, which the test puts into the kubelet's directory under this name.

@@ -19,7 +19,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
+	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
 )
 
 // renderChart renders the chart as "helm install NAME" does, including the check of the values by the schema. Unless the

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
 )
 
 func TestMain(m *testing.M) { clustertest.Main(m) }

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
-	"github.com/lockkeeper/lockkeeper/internal/version"
+	"github.com/lockkeeper/lockkeeper/internal/system/version"
+	"github.com/lockkeeper/lockkeeper/test/kit/freeport"
 )
 
 // TestGoInstallFromAGitURL installs the last commit as the README describes.

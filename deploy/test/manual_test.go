@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
+	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
 )
 
 // checkManual checks that an installed manual has the licences, and the target of each link.

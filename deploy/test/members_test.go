@@ -19,8 +19,8 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	"sigs.k8s.io/yaml"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
+	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
 )
 
 // TestManifestsRunMembers runs real members with the settings of the manifests. Each member has its own

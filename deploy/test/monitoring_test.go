@@ -17,10 +17,10 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/httpcall"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
+	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/freeport"
+	"github.com/lockkeeper/lockkeeper/test/kit/httpcall"
+	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
 )
 
 var monitoringDir = filepath.Join(repositoryRoot, "deploy", "monitoring")

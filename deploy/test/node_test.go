@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
+	"github.com/lockkeeper/lockkeeper/test/kit/poll"
 )
 
 // shell runs a script in the repository's root until a command fails, and returns its output.

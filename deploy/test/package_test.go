@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
-	"github.com/lockkeeper/lockkeeper/internal/version"
+	"github.com/lockkeeper/lockkeeper/internal/system/version"
+	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
 )
 
 // nfpmCommand returns the command that the Makefile uses for nfpm.

@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
+	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
 )
 
 // patience is how long the tests of containers wait for a state.

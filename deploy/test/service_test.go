@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
+	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
 )
 
 // A machine has the package installed. It has its own network, /etc and /var.

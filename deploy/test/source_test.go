@@ -17,7 +17,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/version"
+	"github.com/lockkeeper/lockkeeper/internal/system/version"
 )
 
 // strayFiles are files that users have in a checkout, and that must stay out of the build context.

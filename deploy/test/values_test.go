@@ -18,8 +18,8 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/yaml"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
-	"github.com/lockkeeper/lockkeeper/internal/version"
+	"github.com/lockkeeper/lockkeeper/internal/system/version"
+	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
 )
 
 func parseYAML[T any](t *testing.T, text string) (value T) {

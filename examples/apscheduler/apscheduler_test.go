@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/examples/internal/exampletest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/childtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
 )
 
 func TestMain(m *testing.M) { clustertest.Main(m) }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/examples/internal/exampletest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
 )
 
 func TestMain(m *testing.M) { exampletest.Main(m, main) }

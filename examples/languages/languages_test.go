@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/examples/internal/exampletest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
+	"github.com/lockkeeper/lockkeeper/test/kit/childtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
 )
 
 const ttl = 10 * time.Second // of all programs

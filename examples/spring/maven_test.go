@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/examples/internal/exampletest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
 )
 
 // quickStart makes a JVM start with less CPU time.

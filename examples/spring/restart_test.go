@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/examples/internal/exampletest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
 )
 
 const replicaCount = 3

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/examples/internal/exampletest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
 )
 
 // testSIGTERM stops testdata/boot's Shipping.java in each kind of Spring's threads. Before Java 21, Spring

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
 )
 
 // testTLS runs the set-ups of testdata/boot's Tls.java at a member that requires TLS and an account.

@@ -1,6 +1,6 @@
 package deadlock
 
-import "github.com/lockkeeper/lockkeeper/znode"
+import "github.com/lockkeeper/lockkeeper/internal/model/znode"
 
 // Chain follows the blockers of the contender n of the lock dir: each link waits for the next one. If n is nil, the
 // chain starts with the session's first waiter, or else with the lock's holder. The last link does not wait. If cycle

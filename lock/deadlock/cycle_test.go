@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lock/deadlock"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // Three threads of a session wait for each other, while many others wait for one of their locks.

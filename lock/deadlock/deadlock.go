@@ -10,7 +10,7 @@
 // has a limit: the number of contenders that it may examine. Its result complete is false if it needed more.
 package deadlock
 
-import "github.com/lockkeeper/lockkeeper/znode"
+import "github.com/lockkeeper/lockkeeper/internal/model/znode"
 
 // A Search has the inputs that all searches share.
 type Search struct {

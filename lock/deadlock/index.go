@@ -1,6 +1,6 @@
 package deadlock
 
-import "github.com/lockkeeper/lockkeeper/znode"
+import "github.com/lockkeeper/lockkeeper/internal/model/znode"
 
 // A waitState tracks which contenders of a session block others and which might be waiting. It is updated with
 // every change of the tree. Most waits need no search for a deadlock, because the waitState shows that they

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
 
 // A Component is a set of two or more actors that all wait for each other, directly or through others.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lock/deadlock"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // A queue is a tree with one lock. The tests of package lock compare the searches with a reference graph.

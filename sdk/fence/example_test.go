@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/objecttest"
 	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/sdk/fence"
+	"github.com/lockkeeper/lockkeeper/test/kit/objecttest"
 )
 
 func dial(owner string) *sdk.Client {

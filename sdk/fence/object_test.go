@@ -10,9 +10,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/objecttest"
 	"github.com/lockkeeper/lockkeeper/sdk"
 	"github.com/lockkeeper/lockkeeper/sdk/fence"
+	"github.com/lockkeeper/lockkeeper/test/kit/objecttest"
 )
 
 // objectServer starts an object store that runs until the test ends.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/lockkeeper/lockkeeper/internal/safejson"
+	"github.com/lockkeeper/lockkeeper/internal/text/safejson"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 

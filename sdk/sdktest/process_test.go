@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/childtest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
 	"github.com/lockkeeper/lockkeeper/sdk"
+	"github.com/lockkeeper/lockkeeper/test/kit/childtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
 )
 
 // Environment variables and settings of the child process.

@@ -3,7 +3,7 @@ package jute
 import (
 	"encoding/binary"
 
-	"github.com/lockkeeper/lockkeeper/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
 
 // The Append functions append a value to dst and return the extended slice.

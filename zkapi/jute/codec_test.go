@@ -7,8 +7,8 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
-	"github.com/lockkeeper/lockkeeper/znode"
 )
 
 // requests returns a request of each format.

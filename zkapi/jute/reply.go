@@ -1,6 +1,6 @@
 package jute
 
-import "github.com/lockkeeper/lockkeeper/znode"
+import "github.com/lockkeeper/lockkeeper/internal/model/znode"
 
 // A Reply is the reply to a [Request], or an event that a client has decoded. A server encodes events with
 // [AppendEvent]. Op, the type of the request, determines which fields the body has. A reply with an error

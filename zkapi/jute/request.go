@@ -1,6 +1,6 @@
 package jute
 
-import "github.com/lockkeeper/lockkeeper/znode"
+import "github.com/lockkeeper/lockkeeper/internal/model/znode"
 
 // An Operation is an operation on one znode, either a request or a part of a multi. Op determines which
 // fields are used; the others are zero. The comments name the operations that use a field.

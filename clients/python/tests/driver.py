@@ -1,6 +1,6 @@
 """The drivers of the conformance suite: python driver.py sync|asyncio
 
-internal/e2e/conformance/README.md describes the commands and events.
+test/e2e/conformance/README.md describes the commands and events.
 """
 
 import asyncio

@@ -1,4 +1,4 @@
-// The driver of the conformance suite. internal/e2e/conformance/README.md describes its commands and events.
+// The driver of the conformance suite. test/e2e/conformance/README.md describes its commands and events.
 import { createInterface } from "node:readline";
 import { HeldError, Lockkeeper, LostError, UnauthenticatedError, UnavailableError } from "lockkeeper-client";
 

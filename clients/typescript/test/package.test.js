@@ -181,8 +181,8 @@ test("the lock files name no registry", () => {
     "test/project",
     "../../examples/languages",
     "../../examples/nodecron",
-    "../../bench/testdata/node",
-    "../../internal/e2e/fencesql/testdata",
+    "../../test/bench/testdata/node",
+    "../../test/e2e/fencesql/testdata",
   ]) {
     assert.doesNotMatch(readFileSync(join(packageDir, dir, "package-lock.json"), "utf8"), /"resolved": "http/);
   }

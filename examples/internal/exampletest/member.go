@@ -5,7 +5,7 @@ package exampletest
 import (
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
 )
 
 // Member starts a member that grants a TTL of at most 10 seconds. A client with default settings keeps its grace of 5 seconds

@@ -5,7 +5,7 @@ package exampletest
 import (
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
+	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
 )
 
 // InstallNodePackages builds the TypeScript client, and installs the packages of the example in the current directory.

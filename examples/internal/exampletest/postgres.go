@@ -6,8 +6,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/postgrestest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
+	"github.com/lockkeeper/lockkeeper/test/kit/postgrestest"
+	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
 )
 
 // Postgres starts a PostgreSQL server until the test ends, and returns its connection string.

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/freeport"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/skiptest"
+	"github.com/lockkeeper/lockkeeper/test/kit/freeport"
+	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
 )
 
 // Redis starts a Redis server and returns its URL. The server stops when the test ends.

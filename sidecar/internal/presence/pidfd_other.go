@@ -5,7 +5,7 @@ package presence
 import (
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/supervise"
+	"github.com/lockkeeper/lockkeeper/internal/system/supervise"
 )
 
 // A pidfd needs Linux, so openPidfd returns nil.

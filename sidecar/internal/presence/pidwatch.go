@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/internal/smallfile"
-	"github.com/lockkeeper/lockkeeper/internal/supervise"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
+	"github.com/lockkeeper/lockkeeper/internal/system/smallfile"
+	"github.com/lockkeeper/lockkeeper/internal/system/supervise"
 )
 
 // fileTimeSlack is how much too early a file's time may be: some file systems round it down to two seconds.

@@ -12,9 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/internal/smallfile"
-	"github.com/lockkeeper/lockkeeper/internal/supervise"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
+	"github.com/lockkeeper/lockkeeper/internal/system/smallfile"
+	"github.com/lockkeeper/lockkeeper/internal/system/supervise"
 )
 
 func TestStepOfTheClockDoesNotOutdateAPIDFile(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/clock"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
 )
 
 // WatchHealth calls check at each interval until ctx ends. One success makes the application present. It is in doubt after

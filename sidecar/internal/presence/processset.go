@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/internal/supervise"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
+	"github.com/lockkeeper/lockkeeper/internal/system/supervise"
 )
 
 // A processSet has the processes that may use the holds of one instance:

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/internal/supervise"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
+	"github.com/lockkeeper/lockkeeper/internal/system/supervise"
 )
 
 // processInterval is the time between two checks of the watched process, and between two searches for its survivors.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/atomicfile"
-	"github.com/lockkeeper/lockkeeper/internal/pemfile"
+	"github.com/lockkeeper/lockkeeper/internal/network/pemfile"
 	"github.com/lockkeeper/lockkeeper/server"
 )
 

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/internal/pemfile"
+	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/network/pemfile"
 	"github.com/lockkeeper/lockkeeper/server"
 )
 

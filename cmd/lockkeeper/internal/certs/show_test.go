@@ -8,9 +8,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/access"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/certtest"
+	"github.com/lockkeeper/lockkeeper/internal/access"
 	"github.com/lockkeeper/lockkeeper/server"
+	"github.com/lockkeeper/lockkeeper/test/kit/certtest"
 )
 
 func TestShownSubjectIdentifiesAnAccount(t *testing.T) {

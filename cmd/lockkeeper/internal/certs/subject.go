@@ -16,7 +16,7 @@ import (
 	"unicode"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/atomicfile"
-	"github.com/lockkeeper/lockkeeper/internal/shell"
+	"github.com/lockkeeper/lockkeeper/internal/text/shell"
 	"github.com/lockkeeper/lockkeeper/server"
 )
 

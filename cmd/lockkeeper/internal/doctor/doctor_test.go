@@ -13,8 +13,8 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 	"github.com/lockkeeper/lockkeeper/httpapi"
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/fakemember"
+	"github.com/lockkeeper/lockkeeper/internal/network/memberhttp"
+	"github.com/lockkeeper/lockkeeper/test/kit/fakemember"
 )
 
 // healthyMembers returns the measurements of three healthy members.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
-	"github.com/lockkeeper/lockkeeper/notice"
+	"github.com/lockkeeper/lockkeeper/internal/model/notice"
 )
 
 // findNotices returns a finding for each notice, which is a member's report of trouble. It asks only one member, because

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockkeeper/lockkeeper/internal/suggest"
+	"github.com/lockkeeper/lockkeeper/internal/text/suggest"
 )
 
 // maxSuggestions is the number of topics that an error lists.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/fakemember"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
+	"github.com/lockkeeper/lockkeeper/test/kit/fakemember"
+	"github.com/lockkeeper/lockkeeper/test/kit/poll"
 )
 
 func TestChangeWithoutAnAnswerIsUncertain(t *testing.T) {

@@ -21,8 +21,8 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/fakemember"
+	"github.com/lockkeeper/lockkeeper/internal/network/memberhttp"
+	"github.com/lockkeeper/lockkeeper/test/kit/fakemember"
 )
 
 // newTestClient returns a client that uses no proxy.

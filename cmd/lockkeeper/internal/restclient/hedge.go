@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/network/memberhttp"
 )
 
 const (

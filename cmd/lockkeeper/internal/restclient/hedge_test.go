@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/clock"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/fakemember"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
+	"github.com/lockkeeper/lockkeeper/internal/system/clock"
+	"github.com/lockkeeper/lockkeeper/test/kit/fakemember"
+	"github.com/lockkeeper/lockkeeper/test/kit/poll"
 )
 
 // startBalancer returns an endpoint whose first two connections lead to failed, and all others to a healthy member. It

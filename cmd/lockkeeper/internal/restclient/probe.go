@@ -6,7 +6,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/network/memberhttp"
 )
 
 // A Probe is the result of GET /healthz or GET /readyz at one member.

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/atomicfile"
-	"github.com/lockkeeper/lockkeeper/internal/damage"
-	"github.com/lockkeeper/lockkeeper/internal/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/network/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/quorum/damage"
 )
 
 // A SavedSnapshot is the result of 'snapshot save'.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
-	"github.com/lockkeeper/lockkeeper/internal/lifetime"
+	"github.com/lockkeeper/lockkeeper/internal/model/lifetime"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 

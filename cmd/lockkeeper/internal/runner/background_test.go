@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/lockkeeper/lockkeeper/internal/logqueue"
-	"github.com/lockkeeper/lockkeeper/internal/supervise"
+	"github.com/lockkeeper/lockkeeper/internal/system/logqueue"
+	"github.com/lockkeeper/lockkeeper/internal/system/supervise"
 )
 
 // Not parallel: it signals this process.

@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
-	"github.com/lockkeeper/lockkeeper/internal/logqueue"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/poll"
+	"github.com/lockkeeper/lockkeeper/internal/system/logqueue"
 	"github.com/lockkeeper/lockkeeper/sdk/sdktest"
+	"github.com/lockkeeper/lockkeeper/test/kit/poll"
 )
 
 // The session ends after the participant has entered, but before its command starts. Then neither side

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
-	"github.com/lockkeeper/lockkeeper/internal/supervise"
+	"github.com/lockkeeper/lockkeeper/internal/system/supervise"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 

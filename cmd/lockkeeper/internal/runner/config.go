@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
-	"github.com/lockkeeper/lockkeeper/internal/logqueue"
+	"github.com/lockkeeper/lockkeeper/internal/system/logqueue"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 

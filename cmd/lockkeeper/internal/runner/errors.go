@@ -11,7 +11,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/terminal"
-	"github.com/lockkeeper/lockkeeper/internal/shell"
+	"github.com/lockkeeper/lockkeeper/internal/text/shell"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/logqueue"
-	"github.com/lockkeeper/lockkeeper/internal/safejson"
+	"github.com/lockkeeper/lockkeeper/internal/system/logqueue"
+	"github.com/lockkeeper/lockkeeper/internal/text/safejson"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 

@@ -7,8 +7,8 @@ import (
 	"fmt"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
-	"github.com/lockkeeper/lockkeeper/internal/job"
-	"github.com/lockkeeper/lockkeeper/internal/redact"
+	"github.com/lockkeeper/lockkeeper/internal/model/job"
+	"github.com/lockkeeper/lockkeeper/internal/text/redact"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/supervise"
+	"github.com/lockkeeper/lockkeeper/internal/system/supervise"
 )
 
 const (

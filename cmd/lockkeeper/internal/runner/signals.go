@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/exit"
-	"github.com/lockkeeper/lockkeeper/internal/supervise"
+	"github.com/lockkeeper/lockkeeper/internal/system/supervise"
 )
 
 // interruptCode is the exit code that a shell reports for a process that SIGINT has ended.

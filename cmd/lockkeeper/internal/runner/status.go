@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/idleconn"
-	"github.com/lockkeeper/lockkeeper/internal/probe"
+	"github.com/lockkeeper/lockkeeper/internal/network/idleconn"
+	"github.com/lockkeeper/lockkeeper/internal/network/probe"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 

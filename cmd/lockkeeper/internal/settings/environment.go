@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/lockkeeper/lockkeeper/internal/suggest"
+	"github.com/lockkeeper/lockkeeper/internal/text/suggest"
 )
 
 // envPrefix begins the names of variables: LOCKKEEPER_HTTP_LISTEN sets --http-listen.

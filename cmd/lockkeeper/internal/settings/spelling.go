@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/lockkeeper/lockkeeper/internal/suggest"
+	"github.com/lockkeeper/lockkeeper/internal/text/suggest"
 	"github.com/lockkeeper/lockkeeper/server"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/lockkeeper/lockkeeper/internal/smallfile"
+	"github.com/lockkeeper/lockkeeper/internal/system/smallfile"
 )
 
 const (

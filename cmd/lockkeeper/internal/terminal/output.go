@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/lockkeeper/lockkeeper/internal/safejson"
+	"github.com/lockkeeper/lockkeeper/internal/text/safejson"
 )
 
 // WriteJSON writes v as indented JSON.

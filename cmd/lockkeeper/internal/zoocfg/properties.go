@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lockkeeper/lockkeeper/internal/smallfile"
+	"github.com/lockkeeper/lockkeeper/internal/system/smallfile"
 )
 
 // A property is a value in a Java properties file. Any value may hold a password, because a stray backslash joins two

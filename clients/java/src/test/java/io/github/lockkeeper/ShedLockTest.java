@@ -384,7 +384,7 @@ class ShedLockTest extends Fixture {
     /** Stores each content from the file that all clients' tests share as the value of a new job, and checks it. */
     private void forEachCase(String key, Case test) throws Exception {
         var curator = curator();
-        List<String> lines = Files.readAllLines(Path.of("../../internal/job/testdata", key + ".txt"));
+        List<String> lines = Files.readAllLines(Path.of("../../internal/model/job/testdata", key + ".txt"));
         for (String line : lines.stream().filter(each -> !each.startsWith("#")).toList()) {
             String job = name + "/" + lines.indexOf(line);
             String path = "/" + job + "/" + key;

@@ -1,0 +1,68 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/lockkeeper/lockkeeper/internal/store/record"
+)
+
+// A member runs only in the newest storage format, and only beside members of version 0.11.0 or later. So it serves no client
+// before it has seen both. After that it continues, so that a forgotten member that starts cannot stop the others.
+
+// oldestMinor is the minor number of the oldest version 0.x that may run beside this one.
+const oldestMinor = 11
+
+// OldMembers returns the registrations of the other running members that are too old for this version, in the order of their ids.
+func (s *Store) OldMembers() (old []record.Registration) {
+	all := s.replica.Registrations()
+	for _, id := range slices.Sorted(maps.Keys(all)) {
+		if id != s.self && isOld(all[id]) {
+			old = append(old, all[id])
+		}
+	}
+	return old
+}
+
+// isOld reports whether a member is too old. The first two releases have no version number, but an older format. A build with
+// a version of another shape counts as new.
+func isOld(r record.Registration) bool {
+	var minor int
+	_, err := fmt.Sscanf(r.Version, "v0.%d.", &minor)
+	return r.Format < record.NewestFormat || err == nil && minor > 0 && minor < oldestMinor
+}
+
+// admit lets this member serve, unless the cluster is too old or has no id yet. It reports whether the member may serve. The
+// tree must be current.
+func (s *Store) admit() bool {
+	if isClosed(s.admitted) {
+		return true
+	}
+	at, obstacle := s.replica.Position(), ""
+	if old := s.OldMembers(); len(old) > 0 {
+		obstacle = fmt.Sprintf("the member %s is older than version 0.%d.0; install 0.%[2]d.0 on all members first, or stop all of them "+
+			"for the upgrade", old[0].Name, oldestMinor)
+	} else if at.Identity.ID != 0 && at.Guard.Format < record.NewestFormat {
+		obstacle = fmt.Sprintf("the cluster still uses storage format %d; start or remove the members that do not run", at.Guard.Format)
+	}
+	s.obstacle.Store(&obstacle)
+	if obstacle != "" || at.Identity.ID == 0 { // a client that has connected without the id could later move to another cluster
+		return false
+	}
+	s.setAdmitted()
+	return true
+}
+
+// laterFormat returns the [record.FormatError] in err, or nil.
+func laterFormat(err error) *record.FormatError {
+	later, _ := errors.AsType[*record.FormatError](err)
+	return later
+}
+
+// allowCompaction lets etcd remove the batches whose changes are already saved in its keys; see [record.Marker].
+func (s *Store) allowCompaction() {
+	at := s.replica.Position()
+	s.q.AllowCompaction(at.Compactable())
+}

@@ -1,0 +1,84 @@
+//go:build linux
+
+package faults
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
+)
+
+// TestJobOutsideTheGroupEndsWithTheLock runs a job that ignores SIGTERM under timeout, which moves it to another
+// process group. The job locks a file while it runs.
+func TestJobOutsideTheGroupEndsWithTheLock(t *testing.T) {
+	runParallel(t, lightLoad)
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	force := func(t *testing.T, _ *lockProcess, name string) { forceRelease(t, c, name) }
+	send := func(sig syscall.Signal) func(*testing.T, *lockProcess, string) {
+		return func(t *testing.T, w *lockProcess, _ string) { w.signal(t, sig) }
+	}
+	for name, tt := range map[string]struct {
+		verb    string
+		end     func(t *testing.T, w *lockProcess, name string)
+		code    int
+		message string
+	}{
+		"forced release": {"lock", force, 113, "was lost, so the command was ended"},
+		"SIGTERM":        {"lock", send(syscall.SIGTERM), 143, "has left processes behind"},
+		"SIGKILL":        {"lock", send(syscall.SIGKILL), -1, ""},
+		"killed guard": {"lock", func(t *testing.T, w *lockProcess, _ string) {
+			if err := syscall.Kill(childPID(t, w.cmd.Process.Pid), syscall.SIGKILL); err != nil {
+				t.Fatal(err)
+			}
+		}, 125, "was killed, and the command with it"},
+		"hand-over": {"elect", func(t *testing.T, _ *lockProcess, name string) {
+			runVerb(t, c, "elect", name, "true", "--priority", "1").checkExit(t, 0)
+		}, 113, "so the command was ended"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			name := strings.ReplaceAll(name, " ", "-")
+			const script = `timeout 1m flock "$1"/running sh -c "trap '' TERM; echo > $1/ready; sleep 60" > /dev/null 2>&1; true`
+			w := runVerb(t, c, tt.verb, name, script, "--grace", "200ms")
+			w.waitFile(t, "ready")
+			tt.end(t, w, name)
+			w.checkExit(t, tt.code) // also waits for the guard, which has the same standard error
+			if !strings.Contains(w.out.String(), tt.message) {
+				t.Errorf("the message %q is missing", tt.message)
+			}
+			runLock(t, c, "check", `DAEMON='`+filepath.Join(w.dir, "running")+`'; `+checkNoDaemonScript).checkExit(t, 0)
+		})
+	}
+}
+
+// TestLockStaysWhileItsJobSurvivesSIGKILL kills the guard of a job that waits for a frozen disk, and so cannot end.
+func TestLockStaysWhileItsJobSurvivesSIGKILL(t *testing.T) {
+	runParallel(t, lightLoad)
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	disk := filepath.Join(t.TempDir(), "disk")
+	clustertest.MountImage(t, disk, "16m")
+	defer clustertest.FreezeDisk(t, disk)()
+	flags := []string{"--gap", "1h", "--retry-failed", "--ttl", "10m", "--timeout", "1m", "--skip-exit-code", "9"}
+	w := runVerb(t, c, "once", "job", `echo > "$1"/ready; exec > /dev/null 2>&1; echo > '`+disk+`/file'`, flags...)
+	w.waitFile(t, "ready")
+	guard := childPID(t, w.cmd.Process.Pid)
+	job := childPID(t, guard)
+	clustertest.Eventually(t, clustertest.WaitTimeout, "the job waits for the disk", func() bool {
+		stderr, _ := os.Readlink(fmt.Sprintf("/proc/%d/fd/2", job))
+		return stderr == os.DevNull && statFields(job)[statState] == "D"
+	})
+	if err := syscall.Kill(guard, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	w.checkExit(t, 113)
+	if !strings.Contains(w.out.String(), "is not released") {
+		t.Error("the output does not say that the lock stays")
+	}
+	runLock(t, c, "job", "true", "--try", "--timeout", "1m").checkExit(t, 112)
+	forceRelease(t, c, "job")
+	runVerb(t, c, "once", "job", "true", flags...).checkExit(t, 9) // the run has not failed, so its gap stays
+}
