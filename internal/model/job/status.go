@@ -134,7 +134,7 @@ func (s *Status) summary() string {
 	}
 	switch {
 	case s.Started.IsZero():
-		text += " (clients of version 0.3.0 record none)"
+		text += " (its client has written no record)"
 	case s.Ended.IsZero():
 		text += " (started " + s.Started.Format(time.RFC3339) + ")"
 	default:

@@ -42,7 +42,10 @@ func TestSummary(t *testing.T) {
 		{"a run that holds the lock is running", fixedReader("9000", 7, running), "the last run is running on web-1"},
 		{"a run has died if another client holds the lock", fixedReader("9000", 8, running), "the last run died"},
 		{"a run that ends between the reads has not died", fixedReader("9000", 0, running, failed), "the last run failed"},
-		{"another gap belongs to a run without a record", fixedReader("9999", 0, failed), "the last run has no known result ("},
+		{
+			"another gap belongs to a run without a record", fixedReader("9999", 0, failed),
+			"the last run has no known result (its client has written no record)",
+		},
 		{"a run has died before it stored its gap", fixedReader("900", 0, running), "the last run died"},
 		{
 			"a run can end without a known result", fixedReader("9000", 0, begun+`,"result":"unknown","end_ms":2000}`),
