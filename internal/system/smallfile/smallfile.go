@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -42,5 +43,9 @@ func ReadText(name string) (string, error) {
 // they are not UTF-8, so a password or a file in Latin-1 stays as it is. Invalid UTF-16 becomes U+FFFD.
 func Decode(data string) string {
 	text, _, _ := transform.String(unicode.BOMOverride(transform.Nop), data) // these decoders reject no input
+	if len(data)%2 == 1 && strings.HasSuffix(data, "\n") {
+		// A tool has ended UTF-16 with a line break of one byte. That half of a character must not change the last value.
+		return strings.TrimSuffix(text, "\ufffd")
+	}
 	return text
 }

@@ -18,7 +18,9 @@ func TestReadText(t *testing.T) {
 		{"UTF-16 in little endian is converted", "\xff\xfem\x00\xfc\x00", "mü"},
 		{"UTF-16 in big endian is converted", "\xfe\xff\x00m\x00\xfc", "mü"},
 		{"a long text is converted whole", "\xff\xfem\x00" + strings.Repeat("\x3d\xd8\x12\xdd", 1000), "m" + strings.Repeat("🔒", 1000)},
-		{"an odd last byte of UTF-16 is not dropped", "\xff\xfem\x00x", "m\ufffd"},
+		{"a line break of one byte after UTF-16 is dropped", "\xff\xfem\x00\n", "m"},
+		{"UTF-8 keeps U+FFFD before its last line break", "m\ufffd\n", "m\ufffd\n"},
+		{"another odd last byte of UTF-16 is not dropped", "\xff\xfem\x00x", "m\ufffd"},
 		{"half a surrogate pair is not dropped", "\xff\xfem\x00\x3d\xd8", "m\ufffd"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
