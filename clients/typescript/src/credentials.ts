@@ -107,7 +107,8 @@ class SettingFile {
 // decodeText removes what editors add: a byte-order mark and line breaks. PowerShell saves UTF-16.
 function decodeText(bytes: Buffer): string {
   const encoding = { fffe: "utf-16le", feff: "utf-16be" }[bytes.toString("hex", 0, 2)];
-  return new TextDecoder(encoding).decode(bytes).trim();
+  // "stream" leaves out an incomplete last character, such as a line break of one byte after UTF-16.
+  return new TextDecoder(encoding).decode(bytes, { stream: true }).trim();
 }
 
 function checkCertificate(text: string): void {

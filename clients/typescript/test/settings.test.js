@@ -146,6 +146,7 @@ test("a secret works as editors save it", async (t) => {
     marked,
     Buffer.from(marked, "utf16le"),
     Buffer.from(marked, "utf16le").swap16(),
+    Buffer.concat([Buffer.from(marked, "utf16le"), Buffer.from("\n")]),
   ]) {
     await takeLock(newClient(t, https, { caFile, secretFile: file("saved", content) }));
   }
