@@ -37,9 +37,3 @@ func LockDataDir(dir string) (release func() error, err error) {
 	}
 	return file.Close, nil // closing the file releases the lock
 }
-
-// SyncDir makes the renames in dir durable, as [quorum.SyncDir] does.
-func SyncDir(dir string) error { return quorum.SyncDir(dir) }
-
-// ChownLike gives path the owner of model, as [quorum.ChownLike] does.
-func ChownLike(model, path string) error { return quorum.ChownLike(model, path) }

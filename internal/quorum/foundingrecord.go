@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/lockkeeper/lockkeeper/internal/quorum/founding"
+	"github.com/lockkeeper/lockkeeper/internal/system/filesystem"
 	"github.com/lockkeeper/lockkeeper/internal/text/shell"
 )
 
@@ -119,5 +120,6 @@ func (rec *foundingRecord) replace(dir string, text []byte) error {
 		return err
 	}
 	// The directory and its parents may be new, too.
-	return errors.Join(SyncDir(dir), SyncDir(filepath.Dir(dir)), SyncDir(filepath.Dir(filepath.Dir(dir))))
+	parent := filepath.Dir(dir)
+	return errors.Join(filesystem.SyncDir(dir), filesystem.SyncDir(parent), filesystem.SyncDir(filepath.Dir(parent)))
 }

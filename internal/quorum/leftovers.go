@@ -9,6 +9,8 @@ import (
 
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
+
+	"github.com/lockkeeper/lockkeeper/internal/system/filesystem"
 )
 
 // temporaryFiles are the files in a data directory that a crash can leave behind: the copy of a defragmentation, a
@@ -64,5 +66,7 @@ func (r *resolvedConfig) syncMemberDir(dataDir string) error {
 		return nil
 	}
 	dir := filepath.Join(dataDir, memberDir)
-	return errors.Join(SyncDir(filepath.Join(dir, "wal")), SyncDir(filepath.Join(dir, "snap")), SyncDir(dir))
+	return errors.Join(
+		filesystem.SyncDir(filepath.Join(dir, "wal")), filesystem.SyncDir(filepath.Join(dir, "snap")), filesystem.SyncDir(dir),
+	)
 }

@@ -7,11 +7,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 
 	"go.etcd.io/etcd/etcdutl/v3/snapshot"
+
+	"github.com/lockkeeper/lockkeeper/internal/system/filesystem"
 )
 
 // RevisionBump is how much one restore raises the revision, so that the new cluster never reuses a
@@ -93,7 +94,7 @@ func Restore(ctx context.Context, cfg Config, from RestoreOptions) (revision int
 	case ctx.Err() != nil:
 		return 0, context.Cause(ctx)
 	}
-	if err := ChownLike(dir, workDir); err != nil {
+	if err := filesystem.ChownLike(dir, workDir); err != nil {
 		return 0, fmt.Errorf("change the owner of the data to that of %s: %w", dir, err)
 	}
 	if err := r.syncMemberDir(workDir); err != nil {
@@ -102,7 +103,7 @@ func Restore(ctx context.Context, cfg Config, from RestoreOptions) (revision int
 	if err := os.Rename(filepath.Join(workDir, memberDir), filepath.Join(dir, memberDir)); err != nil {
 		return 0, fmt.Errorf("fill the data directory: %w", err)
 	}
-	return revision, errors.Join(SyncDir(dir), SyncDir(filepath.Dir(dir)))
+	return revision, errors.Join(filesystem.SyncDir(dir), filesystem.SyncDir(filepath.Dir(dir)))
 }
 
 // warnOfSplit warns if a snapshot of several members is restored as a single one. That is right on only one machine.
@@ -208,20 +209,4 @@ func (r *resolvedConfig) buildDataDir(config snapshot.RestoreConfig, ops []Op) (
 	}()
 	<-done
 	return revision, errors.Join(err, exit.cause())
-}
-
-// SyncDir makes the renames in dir durable. It does nothing on Windows, which cannot sync a directory that
-// [os.Open] has opened. It also skips a directory that the user may not read, such as a parent with mode 0711.
-func SyncDir(dir string) error {
-	if runtime.GOOS == "windows" {
-		return nil
-	}
-	d, err := os.Open(dir)
-	if errors.Is(err, fs.ErrPermission) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

@@ -66,6 +66,20 @@ func (f *File) Read() error {
 	return nil
 }
 
+// ReadCertificates returns the certificates in a PEM file that no flag names, at least one. It accepts the same text as
+// [File.Certificates]. If the file does not exist, the error matches [fs.ErrNotExist].
+func ReadCertificates(file string) ([]*x509.Certificate, error) {
+	text, err := smallfile.Read(file)
+	if err != nil {
+		return nil, err
+	}
+	certs, err := (&File{Text: string(text)}).Certificates()
+	if unusable, ok := errors.AsType[*Error](err); ok { // its text would begin with a flag
+		return nil, fmt.Errorf("%s %w", file, errors.New(strings.TrimSpace(unusable.Problem)+"; "+unusable.Fix))
+	}
+	return certs, err
+}
+
 // Plain returns the text of a PEM file without what editors add: byte-order marks, the zero bytes of UTF-16, and spaces
 // around the lines. It also separates files that were joined without a line break.
 //

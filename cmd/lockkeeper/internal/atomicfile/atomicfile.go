@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockkeeper/lockkeeper/server"
+	"github.com/lockkeeper/lockkeeper/internal/system/filesystem"
 )
 
 // Create writes a file that must not exist yet. The file appears only when it is complete on the disk.
@@ -30,7 +30,7 @@ func MoveToNew(temp, path string) error {
 	if err != nil && !errors.Is(err, fs.ErrExist) { // some file systems, such as FAT, have no links
 		err = os.Rename(temp, path)
 	}
-	return errors.Join(err, server.SyncDir(filepath.Dir(path)))
+	return errors.Join(err, filesystem.SyncDir(filepath.Dir(path)))
 }
 
 // Replace writes files of dir, by name, and returns the paths of those that have changed. It replaces none
@@ -58,7 +58,7 @@ func Replace(dir string, files map[string][]byte) (changed []string, err error) 
 			return nil, err
 		}
 	}
-	return changed, server.SyncDir(dir)
+	return changed, filesystem.SyncDir(dir)
 }
 
 // writeTemp writes the text of a file to a temporary file beside it, with the owner and permissions of the file. If
@@ -78,7 +78,7 @@ func writeTemp(path string, text []byte) (temp string, err error) {
 		return "", err
 	}
 	_, err = file.Write(text)
-	err = errors.Join(err, file.Chmod(mode), file.Sync(), file.Close(), server.ChownLike(model, file.Name()))
+	err = errors.Join(err, file.Chmod(mode), file.Sync(), file.Close(), filesystem.ChownLike(model, file.Name()))
 	if err != nil {
 		_ = os.Remove(file.Name())
 	}

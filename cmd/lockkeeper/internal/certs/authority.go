@@ -21,7 +21,6 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/atomicfile"
 	"github.com/lockkeeper/lockkeeper/internal/network/pemfile"
-	"github.com/lockkeeper/lockkeeper/server"
 )
 
 // The CAs of a cluster. The names of their files begin with these words, as in members-ca.crt. There are two: if one
@@ -47,7 +46,7 @@ type certAuthority struct {
 func openAuthority(dir, name string) (*certAuthority, error) {
 	ca := &certAuthority{}
 	var err error
-	if ca.trusted, err = server.ReadCertificates(filepath.Join(dir, name+".crt")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if ca.trusted, err = pemfile.ReadCertificates(filepath.Join(dir, name+".crt")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	keyFile := filepath.Join(dir, name+".key")
@@ -59,7 +58,7 @@ func openAuthority(dir, name string) (*certAuthority, error) {
 	if ca.Certificate, err = tls.X509KeyPair(text, text); err != nil {
 		return nil, fmt.Errorf("%s: %w", keyFile, err)
 	}
-	if ca.own, err = server.ReadCertificates(keyFile); err != nil {
+	if ca.own, err = pemfile.ReadCertificates(keyFile); err != nil {
 		return nil, err
 	}
 	for _, cert := range ca.own {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/atomicfile"
 	"github.com/lockkeeper/lockkeeper/internal/network/pemfile"
-	"github.com/lockkeeper/lockkeeper/server"
 )
 
 // RenewOptions are the flags of 'cert renew'.
@@ -73,14 +72,14 @@ func Renew(dir string, o *RenewOptions) (changed []string, err error) {
 // adds dir's list of trusted CAs, such as http-ca.crt, unless that list has none of ca's own certificates.
 func (k *certKind) renew(dir string, ca *certAuthority, o *RenewOptions, files map[string][]byte) error {
 	path := filepath.Join(dir, k.name)
-	certs, err := server.ReadCertificates(path + ".crt")
+	certs, err := pemfile.ReadCertificates(path + ".crt")
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
 		return err
 	}
 	old := certs[0]
-	trusted, err := server.ReadCertificates(filepath.Join(dir, k.ca+".crt"))
+	trusted, err := pemfile.ReadCertificates(filepath.Join(dir, k.ca+".crt"))
 	if err != nil && ca.issued(old) || slices.ContainsFunc(trusted, ca.includes) { // also replaces a damaged file
 		files[k.ca+".crt"] = ca.trustedText()
 	}

@@ -17,7 +17,6 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/access"
 	"github.com/lockkeeper/lockkeeper/internal/network/pemfile"
-	"github.com/lockkeeper/lockkeeper/server"
 )
 
 // A Report is a certificate as 'cert show' prints it.
@@ -82,7 +81,7 @@ func inspectDir(dir string) (all []Report, err error) {
 }
 
 func inspectFile(path string) ([]Report, error) {
-	certs, err := server.ReadCertificates(path)
+	certs, err := pemfile.ReadCertificates(path)
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +148,8 @@ func fileProblems(path string, certs []*x509.Certificate) (problems []string) {
 	dir, file := filepath.Split(path)
 	name := strings.TrimSuffix(file, filepath.Ext(file))
 	cert := certs[0]
-	if others, err := server.ReadCertificates(dir + httpCA + ".crt"); name == membersCA && err == nil && slices.ContainsFunc(others, cert.Equal) {
+	others, err := pemfile.ReadCertificates(dir + httpCA + ".crt")
+	if name == membersCA && err == nil && slices.ContainsFunc(others, cert.Equal) {
 		bad("this CA is also in %s.crt, so every client could join the cluster as a member", httpCA)
 	}
 	own, key := pemfile.File{Text: string(pemfile.Encode(certs))}, pemfile.File{Name: dir + name + ".key"}
@@ -173,7 +173,7 @@ func fileProblems(path string, certs []*x509.Certificate) (problems []string) {
 				bad("it lacks the use %q", useNames[use])
 			}
 		}
-		if cas, err := server.ReadCertificates(dir + kind.ca + ".crt"); err == nil {
+		if cas, err := pemfile.ReadCertificates(dir + kind.ca + ".crt"); err == nil {
 			if _, err := own.Verify(certs, cas, &pemfile.File{}); err != nil {
 				bad("not signed by a CA in %s.crt", kind.ca)
 			}

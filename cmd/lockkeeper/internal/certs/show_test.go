@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/internal/access"
-	"github.com/lockkeeper/lockkeeper/server"
+	"github.com/lockkeeper/lockkeeper/internal/network/pemfile"
 	"github.com/lockkeeper/lockkeeper/test/kit/certtest"
 )
 
@@ -27,7 +27,7 @@ func TestShownSubjectIdentifiesAnAccount(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	certs, err := server.ReadCertificates(file)
+	certs, err := pemfile.ReadCertificates(file)
 	if err != nil || !slices.Contains(access.Identities(certs[0]), shown[0].Subject) {
 		t.Errorf("the subject is shown as %q, which no account can list (%v)", shown[0].Subject, err)
 	}

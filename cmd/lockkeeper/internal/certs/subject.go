@@ -16,8 +16,9 @@ import (
 	"unicode"
 
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/atomicfile"
+	"github.com/lockkeeper/lockkeeper/internal/network/pemfile"
+	"github.com/lockkeeper/lockkeeper/internal/system/filesystem"
 	"github.com/lockkeeper/lockkeeper/internal/text/shell"
-	"github.com/lockkeeper/lockkeeper/server"
 )
 
 // A Subject is a member or a client. A directory with its name has its certificates, their keys, and the CAs
@@ -218,10 +219,10 @@ func (h *Subject) create(path string, cas map[string]*certAuthority, days int) e
 	if _, err := atomicfile.Replace(temp, files); err != nil {
 		return err
 	}
-	if err := errors.Join(os.Chmod(temp, 0o755), server.ChownLike(parent, temp)); err != nil {
+	if err := errors.Join(os.Chmod(temp, 0o755), filesystem.ChownLike(parent, temp)); err != nil {
 		return err
 	}
-	return errors.Join(os.Rename(temp, path), server.SyncDir(parent))
+	return errors.Join(os.Rename(temp, path), filesystem.SyncDir(parent))
 }
 
 // check returns an error if the directory of h does not exist, or if its certificate is for other hosts than h's.
@@ -230,7 +231,7 @@ func (h *Subject) check(path string) error {
 		return err
 	}
 	kind := h.kinds[0]
-	certs, err := server.ReadCertificates(filepath.Join(path, kind.name+".crt"))
+	certs, err := pemfile.ReadCertificates(filepath.Join(path, kind.name+".crt"))
 	if err != nil {
 		return fmt.Errorf("%s exists, but not with the certificate of a %s: %w", path, kind.name, err)
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lockkeeper/lockkeeper/internal/text/suggest"
-	"github.com/lockkeeper/lockkeeper/server"
 )
 
 // Parse sets flags from a command line, with the spellings of [AcceptSpellings].
@@ -64,7 +63,7 @@ func respelling(f *pflag.Flag) func(string) string {
 	case kind == "string" && (f.Name == "listen" || strings.HasSuffix(f.Name, "-listen")):
 		return func(address string) string {
 			if plainBool(address) == "false" { // programs that rewrite YAML turn off into false
-				return server.Off
+				return "off"
 			}
 			return address
 		}

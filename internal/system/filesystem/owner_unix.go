@@ -1,6 +1,6 @@
 //go:build unix
 
-package quorum
+package filesystem
 
 import (
 	"io/fs"

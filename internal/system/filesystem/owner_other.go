@@ -1,6 +1,6 @@
 //go:build !unix
 
-package quorum
+package filesystem
 
 // ChownLike does nothing: this system has no Unix owners.
 func ChownLike(_, _ string) error { return nil }
