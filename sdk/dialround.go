@@ -43,6 +43,10 @@ type dialRound struct {
 func (c *Client) dialRound(ctx context.Context, at int, near bool) (*stream, int) {
 	n := len(c.endpoints)
 	r := &dialRound{client: c, first: at, near: near, results: make(chan dialResult), errs: make([]error, n), cancelExtra: func() {}}
+	if near && c.cfg.dialer != nil {
+		c.cfg.dialer.PreferNear(true)
+		defer c.cfg.dialer.PreferNear(false)
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	won := r.run(ctx)
 	cancel()
@@ -102,9 +106,6 @@ func (r *dialRound) start(ctx context.Context, extra bool) {
 		r.extras++
 	} else {
 		r.open++
-	}
-	if r.near {
-		ctx = memberhttp.PreferNear(ctx)
 	}
 	go func() {
 		ctx, cancel := context.WithTimeout(ctx, dialTimeout)

@@ -20,13 +20,6 @@ const (
 // members at the same distance, so clients that begin at a random one spread evenly.
 const NearDelay = time.Millisecond
 
-type prefersNear struct{}
-
-// PreferNear returns a context with which a [Dialer] tries all addresses of a name almost at once, in random order.
-func PreferNear(ctx context.Context) context.Context {
-	return context.WithValue(ctx, prefersNear{}, true)
-}
-
 // A Dialer connects to hosts that may stand for several members. Each connection begins at the address that was tried
 // longest ago, so a member that accepts connections and then fails does not get the next one too. The last addresses of
 // a name serve while its lookups fail or hang, and the addresses of a late answer join the running attempts. The methods are
@@ -40,6 +33,7 @@ type Dialer struct {
 	mu    sync.Mutex
 	names map[string]*name // by host
 	turn  uint64           // number of addresses tried so far
+	near  map[string]bool  // the addresses (host:port) dialled since PreferNear(true); nil: the preference is off
 }
 
 // NewDialer returns a dialer that uses the system's resolver.
@@ -54,6 +48,29 @@ func NewDialer() *Dialer {
 // Close cancels the running lookups. Connections stay open.
 func (d *Dialer) Close() { d.cancel() }
 
+// PreferNear turns the preference for a near member on or off. While it is on, the first connection to each host and port
+// tries all addresses of the name almost at once, in random order. Further connections do not, because the nearest member
+// may be the one that has failed to answer.
+func (d *Dialer) PreferNear(on bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.near = nil
+	if on {
+		d.near = map[string]bool{}
+	}
+}
+
+// takeNear reports whether a new connection to address prefers a near member, and counts that connection.
+func (d *Dialer) takeNear(address string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.near == nil || d.near[address] {
+		return false
+	}
+	d.near[address] = true
+	return true
+}
+
 // DialContext is for [net/http.Transport]. If no address accepts the connection, it returns the first error. It
 // then waits for no late answer, because callers act on a refusal at once, also while the name server is down.
 func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
@@ -61,6 +78,7 @@ func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.
 	if _, notIP := netip.ParseAddr(host); network != "tcp" || err != nil || notIP == nil {
 		return d.connect(ctx, network, address)
 	}
+	near := d.takeNear(address)
 	n, err := d.resolve(ctx, host)
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
@@ -68,7 +86,7 @@ func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.
 	known, answered := d.newAddresses(n, nil)
 	untried := slices.Clone(known)
 	delay := nextAddressDelay
-	if ctx.Value(prefersNear{}) != nil {
+	if near {
 		delay = NearDelay
 		rand.Shuffle(len(untried), func(i, j int) { untried[i], untried[j] = untried[j], untried[i] })
 	}

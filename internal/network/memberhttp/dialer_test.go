@@ -146,7 +146,8 @@ func TestPreferNearPicksAmongTheNearestAddressesOfAName(t *testing.T) {
 					return nil, ctx.Err()
 				}
 			}
-			conn, err := d.DialContext(PreferNear(t.Context()), "tcp", "locks.example.com:7070")
+			d.PreferNear(true)
+			conn, err := d.DialContext(t.Context(), "tcp", "locks.example.com:7070")
 			if err != nil {
 				t.Fatal(err)
 			}
