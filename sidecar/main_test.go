@@ -43,7 +43,8 @@ func (r withService) Run() int {
 }
 
 func TestMain(m *testing.M) {
-	if _, wasGuard := WithGuard(context.Background()); wasGuard {
+	if len(os.Args) > 1 && os.Args[1] == guardArgument { // in other processes, WithGuard would give all tests a guard
+		WithGuard(context.Background())
 		return
 	}
 	if os.Getenv("TEST_MEMBER") != "" { // a test has started this process, and shares its member

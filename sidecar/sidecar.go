@@ -64,7 +64,7 @@ func Run(ctx context.Context, cfg Config, ready func(Addresses)) error {
 		return err
 	}
 	s := &sidecar{
-		cfg: cfg, log: cfg.logger(), guard: supervise.GuardOf(ctx), monitor: presence.NewMonitor(cfg.logger()),
+		cfg: cfg, log: cfg.logger(), guard: supervise.GuardCommand(), monitor: presence.NewMonitor(cfg.logger()),
 		upstream: newUpstream(cfg), hookClient: newHTTPClient(),
 		requestSlots: make(chan struct{}, cfg.Limits.MaxRequests), releaseSlots: make(chan struct{}, cfg.Limits.MaxRequests),
 		runChanged: make(chan struct{}),

@@ -88,7 +88,7 @@ func runSidecar(ctx context.Context, a *app, cfg *sidecarConfig, flags *pflag.Fl
 	}
 	defer runtime.KeepAlive(heap.Reserve(os.DirFS("/"), heap.SidecarFloor))
 	sidecar.ReleaseMemory() // most of this program is for running a member, and not needed here
-	ctx = supervise.WithGuard(ctx, runner.GuardCommand)
+	supervise.SetGuardCommand(runner.GuardCommand)
 	err := sidecar.Run(ctx, cfg.Config, func(at sidecar.Addresses) {
 		line := []string{"lockkeeper sidecar ready"}
 		if at.Listen != "" {

@@ -1,8 +1,8 @@
 package supervise
 
 import (
-	"context"
 	"runtime"
+	"sync/atomic"
 	"time"
 )
 
@@ -21,19 +21,19 @@ type Hook struct {
 	Margin   time.Duration // see [Command]
 }
 
-type guardKey struct{}
+// guardCommand is a package variable because it describes the program, and so is the same for all callers in a process.
+var guardCommand atomic.Value // string
 
-// WithGuard returns a context which says that this program calls [Serve] when it is started with that subcommand.
+// SetGuardCommand records that this program calls [Serve] when it is started with that subcommand.
 // A library needs to know that: it must not start an unknown program a second time.
-func WithGuard(ctx context.Context, subcommand string) context.Context {
-	return context.WithValue(ctx, guardKey{}, subcommand)
-}
+func SetGuardCommand(subcommand string) { guardCommand.Store(subcommand) }
 
-// GuardOf returns the subcommand of [WithGuard], or "" if this program has none. The sidecar's hooks have guards only on Linux.
-func GuardOf(ctx context.Context) string {
+// GuardCommand returns the subcommand of [SetGuardCommand], or "" if this program has none. The sidecar's hooks have guards
+// only on Linux.
+func GuardCommand() string {
 	if runtime.GOOS != "linux" || Portable {
 		return ""
 	}
-	subcommand, _ := ctx.Value(guardKey{}).(string)
+	subcommand, _ := guardCommand.Load().(string)
 	return subcommand
 }
