@@ -163,6 +163,32 @@ func TestPreferNearPicksAmongTheNearestAddressesOfAName(t *testing.T) {
 	}
 }
 
+func TestPreferNearAppliesOnceToEachAddressWhileItIsOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newFakeDialer(t, func(context.Context) ([]string, error) { return []string{"a", "b"}, nil })
+		var attempts atomic.Int32
+		d.connect = func(context.Context, string, string) (net.Conn, error) {
+			attempts.Add(1)
+			time.Sleep(5 * NearDelay)
+			conn, _ := net.Pipe()
+			return conn, nil
+		}
+		wantAttempts := func(connection, port string, want int32) {
+			t.Helper()
+			_, err := d.DialContext(t.Context(), "tcp", "locks.example.com:"+port)
+			if got := attempts.Swap(0); err != nil || got != want {
+				t.Errorf("%s tries %d addresses (%v); want %d", connection, got, err, want)
+			}
+		}
+		d.PreferNear(true)
+		wantAttempts("the first connection", "7070", 2)
+		wantAttempts("the second connection", "7070", 1)
+		wantAttempts("the first connection to another port", "7071", 2)
+		d.PreferNear(false)
+		wantAttempts("a connection without the preference", "7072", 1)
+	})
+}
+
 func TestLateAnswerJoinsTheRunningDial(t *testing.T) {
 	const lookupTime = 150 * time.Millisecond
 	for _, tt := range []struct {
