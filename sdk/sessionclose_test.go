@@ -341,6 +341,31 @@ func TestLostSessionStaysOpenForItsLongestLockDelay(t *testing.T) {
 	}
 }
 
+// The fake cluster never expires a session, so the lock becomes free only if the client closes the lost one.
+func TestWithExpiryAfterLossLeavesOnlyASessionWithALockDelayOpen(t *testing.T) {
+	for name, tt := range map[string]struct {
+		delay time.Duration
+		want  error
+	}{
+		"a session with a lock-delay stays open": {time.Second, context.DeadlineExceeded},
+		"a session without one is closed":        {0, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFakeCluster(fakeTTL)
+				c := f.client(t, WithExpiryAfterLoss())
+				h := lock(t, c.Mutex("x", WithLockDelay(tt.delay)))
+				f.outage(h)
+				wantError(t, "Unlock", h.Unlock(t.Context()), ErrLost)
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				_, err := c.Mutex("x").Lock(ctx)
+				wantError(t, "the next Lock", err, tt.want)
+			})
+		})
+	}
+}
+
 func TestLockDelayCountsFromALateCallback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const delay = 5 * time.Second
