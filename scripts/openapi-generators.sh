@@ -6,7 +6,7 @@ repo=$(cd "$(dirname "$0")/.." && pwd -P)
 env=$repo/bin/generators
 generator=org.openapitools:openapi-generator-cli:7.27.0
 codegen=github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen@v2.8.2
-requirements=$repo/internal/e2e/generated/testdata/requirements.txt
+requirements=$repo/test/e2e/generated/testdata/requirements.txt
 
 mkdir -p "$repo/bin"
 exec 9>"$env.lock"

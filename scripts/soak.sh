@@ -14,7 +14,7 @@ echo "== fuzzing: $((20 * factor)) s for each target"
 scripts/fuzz.sh --guided "$((20 * factor))s"
 
 echo "== property tests: $((2000 * factor)) cases each"
-mapfile -t packages < <(grep -rl --include='*_test.go' '"pgregory.net/rapid"' . | grep -v '^\./\(bench\|deploy\)/' | xargs -n 1 dirname | sort -u)
+mapfile -t packages < <(grep -rl --include='*_test.go' '"pgregory.net/rapid"' . | grep -v '^\./\(test/bench\|deploy\)/' | xargs -n 1 dirname | sort -u)
 for package in "${packages[@]}"; do
 	tests=$(grep -l '"pgregory.net/rapid"' "$package"/*_test.go | xargs grep -hoE '^func Test[A-Za-z0-9_]+' | sed 's/^func //' | paste -sd '|')
 	go test -timeout 2h -run "^($tests)\$" "$package" -rapid.checks="$((2000 * factor))"
