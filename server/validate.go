@@ -222,7 +222,7 @@ func (c *Config) validateMetricsPrefixes(bad addProblem) {
 	}
 }
 
-// minStreamFrameBytes is the smallest MaxFrameBytes that package streamapi accepts.
+// minStreamFrameBytes is the smallest MaxFrameBytes that package stream accepts.
 const minStreamFrameBytes = 64 << 10
 
 func (l *Limits) validate(bad addProblem) {

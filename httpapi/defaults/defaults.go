@@ -1,5 +1,5 @@
 // Package defaults has the default limits of the REST API and of streams. The Limits of packages server, httpapi and
-// streamapi describe them.
+// stream describe them.
 package defaults
 
 import "time"

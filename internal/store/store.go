@@ -39,8 +39,8 @@
 //  1. Store.mu, or the turn of lock's searches for deadlocks; never both
 //  2. replica.mu, which guards the znode tree and its watches
 //  3. the mutex of lease, lock, election or barrier; never two of these four
-//  4. the mutex of streamapi's server
-//  5. the mutex of one stream in streamapi
+//  4. the mutex of the server in httpapi/stream
+//  5. the mutex of one stream in httpapi/stream
 //  6. the mutex of zkapi's server, or of one of its connections; never both
 //
 // The callbacks of [Observer], [Store.View] and [Store.Watches] run with mutex 2 held. OpenConfig.OnConfirmed

@@ -34,7 +34,7 @@ const (
 
 // TestTimedFloodCostsOtherClientsNoLock floods three members over all protocols, far above --max-in-flight. At each
 // member, a client of each protocol holds a lock with the shortest TTL. The flood has its own process, so that its
-// goroutines do not delay these clients. The scenario "overload" in bench is a larger form of this test.
+// goroutines do not delay these clients. The scenario "overload" in test/bench is a larger form of this test.
 func TestTimedFloodCostsOtherClientsNoLock(t *testing.T) {
 	c := clustertest.Start(t, 3, clustertest.Options{Flags: []string{"--max-in-flight", "64", "--zookeeper-min-session-timeout", overloadTTL.String()}})
 	losses := map[string]func() error{} // by lock name; each returns why the client has lost the lock, or nil
