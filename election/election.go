@@ -1,6 +1,6 @@
 // Package election elects one leader among the candidates for a name.
 //
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
+// Programs may not import this package, because its exported names change freely.
 //
 // An election is a lock, and its holder is the leader. The other candidates wait in the lock's queue. A
 // term is one hold of the lock, and the leader resigns by releasing it. So every guarantee of package lock

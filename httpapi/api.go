@@ -1,7 +1,7 @@
 // Package httpapi serves the REST API of a member, one server of the cluster: locks, sessions, elections,
 // semaphores, fences, barriers, data, events, and routes for operators.
 //
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
+// Programs may not import this package, because its exported names change freely.
 //
 // Each member has a copy of the cluster's data, the tree of znodes. A revision is a position in the quorum's
 // log: a tree at a revision has all changes up to there.

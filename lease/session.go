@@ -1,7 +1,7 @@
 // Package lease manages sessions. A session is a client's lease in the quorum's log. The client's
 // locks and ephemeral znodes end with it.
 //
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
+// Programs may not import this package, because its exported names change freely.
 //
 // The log records when a session is opened and closed, so all members agree on which sessions exist.
 // A client keeps its session alive with keepalives. It must not rely on a keepalive before the leader

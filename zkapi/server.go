@@ -3,7 +3,7 @@
 // protocols also share locks; kazoo's Lock needs an option for that (docs/zookeeper-compatibility.md). The package
 // implements no recipes, such as locks: ZooKeeper's clients bring their own.
 //
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
+// Programs may not import this package, because its exported names change freely.
 //
 // # Connections
 //

@@ -4,7 +4,7 @@
 // "make console-deps" fetches the libraries again. In the directory test, "go test -run TestScreenshots -update" retakes
 // the pictures of docs/console.md; it needs Chromium, Curator and user namespaces.
 //
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
+// Programs may not import this package, because its exported names change freely.
 package console
 
 import (

@@ -1,5 +1,7 @@
 // Package defaults has the default limits of the REST API and of streams. The Limits of packages server, httpapi and
 // stream describe them.
+//
+// Programs may not import this package, because its exported names change freely.
 package defaults
 
 import "time"

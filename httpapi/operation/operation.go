@@ -1,5 +1,7 @@
 // Package operation has the rules of each operation that clients can request, so that REST and streams apply the
 // same ones. Routes that only REST has, such as those for members and accounts, have their rules in package httpapi.
+//
+// Programs may not import this package, because its exported names change freely.
 package operation
 
 import (

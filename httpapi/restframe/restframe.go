@@ -1,5 +1,7 @@
 // Package restframe has the form in which a stream carries the REST requests of a sidecar, and their responses. See
 // docs/adr/0072.
+//
+// Programs may not import this package, because its exported names change freely.
 package restframe
 
 import (

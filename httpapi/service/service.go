@@ -3,7 +3,7 @@
 // [Service], and send the result. So both accept the same requests, and a check or a limit needs to be written only
 // once.
 //
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
+// Programs may not import this package, because its exported names change freely.
 package service
 
 import (

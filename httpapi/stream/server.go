@@ -2,7 +2,7 @@
 // carries many concurrent requests, whose answers come in any order, and reports lost sessions and holds
 // immediately. Package wire defines the messages, and docs/stream.md describes the protocol.
 //
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
+// Programs may not import this package, because its exported names change freely.
 //
 // Like the REST API, the package contains no lock logic: most requests become one call of [service.Do] with a
 // method of [service.Service]. The handlers for attached sessions and for subscriptions bypass service.Do, and check the

@@ -4,6 +4,8 @@
 //
 // Each WebSocket message is a batch of frames. A frame is a request of the client, the answer of the member (the
 // server) to it, or a push: a notification from the member, such as the loss of a lock.
+//
+// Programs may not import this package, because its exported names change freely.
 package wire
 
 //go:generate go test -run TestGeneratedCodeIsCurrent -update

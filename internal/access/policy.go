@@ -1,6 +1,4 @@
 // Package access decides which account a client has, and what it may do. All client protocols use it.
-//
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
 package access
 
 import (

@@ -1,7 +1,5 @@
 // Package quorum runs one member of the replicated log: an embedded etcd server behind a small API.
 //
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
-//
 // # Guarantees
 //
 // All members apply the same transactions in the same order, and each transaction as a whole.

@@ -1,8 +1,6 @@
 // Package store replicates one tree of znodes to all members of the quorum. The tree also holds the clients'
 // sessions and the fences. A fence rejects outdated fencing tokens.
 //
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
-//
 // # Writes
 //
 // The raft leader evaluates the waiting requests in order and commits them as one etcd transaction, a

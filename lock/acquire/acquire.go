@@ -1,6 +1,8 @@
 // Package acquire runs the state machines of package attempt at a member: it sends their requests to the leader, and
 // withdraws an attempt in the background after its caller has gone. Locks, elections, semaphores and double barriers
 // share it. They supply the operations that create their znodes, and wait for changes of the tree.
+//
+// Programs may not import this package, because its exported names change freely.
 package acquire
 
 import (

@@ -1,6 +1,6 @@
 // Package barrier provides barriers and double barriers, on which clients wait for each other.
 //
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
+// Programs may not import this package, because its exported names change freely.
 //
 // Any client can close a barrier (Set) and open it (Remove). Clients that wait at a closed barrier continue
 // when it is opened. A double barrier opens when a given number of participants have entered, and each

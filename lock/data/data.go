@@ -1,6 +1,6 @@
 // Package data reads and writes values. A value is the data of a znode. A write can depend on a lock.
 //
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
+// Programs may not import this package, because its exported names change freely.
 //
 // # Guarantees
 //

@@ -1,6 +1,6 @@
 // Package deadlock searches the queues of locks in a [znode.Tree] for chains and cycles of waits.
 //
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
+// Programs may not import this package, because its exported names change freely.
 //
 // A contender is a znode in a lock's queue: a holder or a waiter. An actor is a session together with the owner that
 // its requests name. An actor waits for another one if a contender of the other one blocks one of its waiters.

@@ -2,6 +2,8 @@
 //
 // The [Index] follows the changes of the tree. It keeps the jobs in the order of the next time at which their state changes
 // without a write, so an idle member visits no job.
+//
+// Programs may not import this package, because its exported names change freely.
 package jobindex
 
 import (

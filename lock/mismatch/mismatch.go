@@ -1,5 +1,7 @@
 // Package mismatch finds ZooKeeper clients whose recipe ignores another client in the same queue, so that both can hold the
 // lock. Each member looks at the ZooKeeper clients that are connected to it.
+//
+// Programs may not import this package, because its exported names change freely.
 package mismatch
 
 import (

@@ -1,4 +1,6 @@
 // Package stored lists, deletes and prunes the znodes that outlive their clients' sessions.
+//
+// Programs may not import this package, because its exported names change freely.
 package stored
 
 import (

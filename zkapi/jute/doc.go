@@ -2,7 +2,7 @@
 // four-byte length. It consists of big-endian numbers, length-prefixed strings, and vectors. The package
 // does no I/O.
 //
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
+// Programs may not import this package, because its exported names change freely.
 //
 // A server decodes a [ConnectRequest] and then one [Request] per frame. It sends a [ConnectResponse], [Reply]
 // messages and events. The package also has the client's side, for tests. Functions that decode a frame

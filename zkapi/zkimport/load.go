@@ -1,5 +1,7 @@
 // Package zkimport turns the files of stopped Apache ZooKeeper servers into a Lockkeeper snapshot. It only reads
 // ZooKeeper's files; package zkdata parses them.
+//
+// Programs may not import this package, because its exported names change freely.
 package zkimport
 
 import (

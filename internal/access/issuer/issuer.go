@@ -1,7 +1,5 @@
 // Package issuer verifies the JWTs of an OpenID Connect issuer, for example the service account tokens of Kubernetes.
 // It fetches the issuer's keys in the background, and keeps them while the issuer does not answer.
-//
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
 package issuer
 
 import (

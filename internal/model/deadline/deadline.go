@@ -1,7 +1,5 @@
 // Package deadline records the last keepalive of each session and finds overdue sessions. It does no
 // I/O and reads no clock: callers pass the time, as the duration since any fixed moment.
-//
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
 package deadline
 
 import (

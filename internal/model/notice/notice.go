@@ -1,8 +1,6 @@
 // Package notice decides when a member reports trouble, for example a client that has stopped sending keepalives, and
 // writes the text of these notices. It does no I/O and reads no clock: callers pass measured values and the time.
 //
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
-//
 // [Find] applies the rules to the measurements of one moment. A [Set] remembers when each notice began and ended.
 package notice
 

@@ -2,8 +2,6 @@
 // quotas, accounts, watches, and the rules by which the quorum's leader evaluates requests. It does no I/O and
 // reads no clock, so every decision can be replayed.
 //
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
-//
 // The package has two sides. The leader's [Batch] evaluates requests in order, and turns them into a list of
 // [Change] values. Every member's [Tree] applies this list with [Tree.Apply]. Package store also writes the
 // state to keys in etcd: one for each znode, session and fence, and one more for the child counters of each

@@ -1,8 +1,6 @@
 // Package founding decides when a member without data may start. The founders are the members with
 // which a cluster is to start; some of them may already have data.
 //
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
-//
 // Each data directory gets a random id on first use. A founder without data asks each other founder for
 // the id of its directory, and sends all ids that it knows. A founder with data sends no [Answer];
 // the caller then asks that founder's etcd which cluster it runs.

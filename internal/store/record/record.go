@@ -2,8 +2,6 @@
 // forwarding stream. It does no I/O and reads no clock. It checks only the encoding: package znode
 // decides whether a znode, a session or a request is valid.
 //
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
-//
 // # Values
 //
 // Each value starts with a byte for its version: see [Version]. The Append functions append a value to dst and return the

@@ -2,8 +2,6 @@
 // store, as state machines: they do no I/O, start no goroutine and read no clock. Package store connects them
 // to the quorum, the network and the clock.
 //
-// This package is a part of the server. To use locks, import package sdk; to run a member, package server.
-//
 //   - The [Writer] is the leader's part. It evaluates requests and builds batches.
 //   - The [Forwarder] is every member's part. It sends the requests of its member to the leader, and finds
 //     their outcomes in the log.

@@ -2,6 +2,8 @@
 //
 // It opens no file and reads no clock. Its functions accept any input: they return an [*Error] for a damaged,
 // truncated or foreign file, and allocate memory only for bytes that they have read.
+//
+// Programs may not import this package, because its exported names change freely.
 package zkdata
 
 import (

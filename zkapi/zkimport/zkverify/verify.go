@@ -1,4 +1,6 @@
 // Package zkverify compares a snapshot with a running server, which may be Apache ZooKeeper or Lockkeeper.
+//
+// Programs may not import this package, because its exported names change freely.
 package zkverify
 
 import (
