@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -66,25 +65,24 @@ func (c *call) sendAccount(a *znode.Account, secret string) error {
 	return c.sendJSON(body, c.api.cfg.Revision())
 }
 
-// conditionalContext returns the context for a change of an account, with the condition in If-Match or If-None-Match.
-func (c *call) conditionalContext() (context.Context, error) {
-	ctx := c.requestContext()
+// accountCondition returns the condition for a change of an account, from If-Match or If-None-Match.
+func (c *call) accountCondition() (access.Condition, error) {
 	match, noneMatch := strings.Join(c.r.Header.Values("If-Match"), ","), strings.Join(c.r.Header.Values("If-None-Match"), ",")
 	switch {
 	case match == "" && noneMatch == "":
-		return ctx, nil
+		return access.Unconditional, nil
 	case match == "" && noneMatch == "*":
-		return access.IfVersion(ctx, access.Absent), nil
+		return access.Absent, nil
 	case noneMatch != "":
-		return nil, badInput("If-None-Match", "must be *, without If-Match", "send If-None-Match: * to create an account only if it does not exist")
+		return 0, badInput("If-None-Match", "must be *, without If-Match", "send If-None-Match: * to create an account only if it does not exist")
 	case match == "*":
-		return access.IfVersion(ctx, access.Existing), nil
+		return access.Existing, nil
 	}
 	version, err := strconv.ParseInt(strings.Trim(strings.TrimPrefix(match, "W/"), `"`), 10, 64) // proxies that compress add W/
 	if err != nil || version <= 0 {
-		return nil, badInput("If-Match", "is not one version of an account", "send the header ETag of an earlier response")
+		return 0, badInput("If-Match", "is not one version of an account", "send the header ETag of an earlier response")
 	}
-	return access.IfVersion(ctx, version), nil
+	return access.Condition(version), nil
 }
 
 func (c *call) listAccounts() error {
@@ -124,16 +122,16 @@ func (c *call) putAccount() error {
 	}); err != nil {
 		return err
 	}
-	ctx, err := c.conditionalContext()
+	cond, err := c.accountCondition()
 	if err != nil {
 		return err
 	}
 	var changed *znode.Account
 	var secret string
 	if withSecret {
-		secret, changed, err = c.api.cfg.AccountManager.SetWithSecret(ctx, a)
+		secret, changed, err = c.api.cfg.AccountManager.SetWithSecret(c.requestContext(), a, cond)
 	} else {
-		changed, err = c.api.cfg.AccountManager.Set(ctx, a)
+		changed, err = c.api.cfg.AccountManager.Set(c.requestContext(), a, cond)
 	}
 	if err != nil {
 		return err
@@ -145,11 +143,11 @@ func (c *call) removeAccount() error {
 	if err := c.noFields(); err != nil {
 		return err
 	}
-	ctx, err := c.conditionalContext()
+	cond, err := c.accountCondition()
 	if err != nil {
 		return err
 	}
-	if err := c.api.cfg.AccountManager.Remove(ctx, c.param); err != nil {
+	if err := c.api.cfg.AccountManager.Remove(c.requestContext(), c.param, cond); err != nil {
 		return err
 	}
 	revision := c.api.cfg.Revision()
@@ -170,11 +168,11 @@ func (c *call) addSecret() error {
 	if expires < 0 {
 		return badInput("expires", "is negative", "give a duration such as 720h, or leave it out for no limit")
 	}
-	ctx, err := c.conditionalContext()
+	cond, err := c.accountCondition()
 	if err != nil {
 		return err
 	}
-	secret, a, err := c.api.cfg.AccountManager.AddSecret(ctx, c.param, time.Duration(grace), time.Duration(expires))
+	secret, a, err := c.api.cfg.AccountManager.AddSecret(c.requestContext(), c.param, time.Duration(grace), time.Duration(expires), cond)
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 // Errors of a [Manager].
 var (
 	ErrNoAccount = errors.New("there is no such account")
-	// ErrAccountChanged means that an account does not have the version of [IfVersion].
+	// ErrAccountChanged means that an account does not meet the [Condition] of a change.
 	ErrAccountChanged = errors.New("the account was created, changed or removed meanwhile; read it again")
 	errNoAdmin        = &DeniedError{Needs: znode.Admin}
 )
@@ -41,24 +41,20 @@ type Store interface {
 // for concurrent use.
 type Manager struct{ Store Store }
 
-// Special versions for [IfVersion].
+// A Condition is the state that an account must have for a [Manager] to change or remove it. Otherwise the error is
+// [ErrAccountChanged]. A positive Condition is the version that the account must have.
+type Condition int64
+
+// Conditions that name no version.
 const (
-	Absent   int64 = 0  // the account does not exist
-	Existing int64 = -1 // the account exists, with any version
+	Unconditional Condition = 0
+	Absent        Condition = -1 // the account does not exist
+	Existing      Condition = -2 // the account exists, with any version
 )
 
-type versionKey struct{}
-
-// IfVersion returns a context in which a [Manager] changes or removes an account only if it has this version.
-// Otherwise the error is [ErrAccountChanged].
-func IfVersion(ctx context.Context, version int64) context.Context {
-	return context.WithValue(ctx, versionKey{}, version)
-}
-
-// checkVersion checks the condition of [IfVersion]. a is nil if the account does not exist.
-func checkVersion(ctx context.Context, a *znode.Account) error {
-	want, ok := ctx.Value(versionKey{}).(int64)
-	if !ok || a == nil && want == Absent || a != nil && (want == Existing || want == a.Version) {
+// check returns an error unless a meets the condition. a is nil if the account does not exist.
+func (c Condition) check(a *znode.Account) error {
+	if c == Unconditional || a == nil && c == Absent || a != nil && (c == Existing || c == Condition(a.Version)) {
 		return nil
 	}
 	return ErrAccountChanged
@@ -106,8 +102,8 @@ func (m *Manager) get(ctx context.Context, name string) (a *znode.Account, stat 
 }
 
 // Set creates an account, or replaces everything but the secrets of an existing one.
-func (m *Manager) Set(ctx context.Context, a znode.Account) (*znode.Account, error) {
-	return m.change(ctx, a.Name, func(old *znode.Account) (*znode.Account, error) {
+func (m *Manager) Set(ctx context.Context, a znode.Account, cond Condition) (*znode.Account, error) {
+	return m.change(ctx, a.Name, cond, func(old *znode.Account) (*znode.Account, error) {
 		a.Secrets = nil
 		if old != nil {
 			a.Secrets = old.Secrets
@@ -118,10 +114,10 @@ func (m *Manager) Set(ctx context.Context, a znode.Account) (*znode.Account, err
 
 // SetWithSecret is Set, but also replaces all secrets with a new one, which it returns. Both happen in one commit, so
 // the secret has exactly the rights in a.
-func (m *Manager) SetWithSecret(ctx context.Context, a znode.Account) (secret string, changed *znode.Account, err error) {
+func (m *Manager) SetWithSecret(ctx context.Context, a znode.Account, cond Condition) (secret string, changed *znode.Account, err error) {
 	secret = newSecret(a.Name)
 	a.Secrets = []znode.Secret{{SHA256: HashSecret(secret), Created: time.Now().UTC().Truncate(time.Second)}}
-	changed, err = m.change(ctx, a.Name, func(*znode.Account) (*znode.Account, error) { return &a, nil })
+	changed, err = m.change(ctx, a.Name, cond, func(*znode.Account) (*znode.Account, error) { return &a, nil })
 	return secret, changed, err
 }
 
@@ -131,9 +127,11 @@ func newSecret(account string) string {
 
 // AddSecret creates a secret for an account, and returns it. The account stores only the secret's hash. The earlier
 // secrets expire after grace at the latest. The new one expires after lifetime; 0: never.
-func (m *Manager) AddSecret(ctx context.Context, name string, grace, lifetime time.Duration) (secret string, a *znode.Account, err error) {
+func (m *Manager) AddSecret(
+	ctx context.Context, name string, grace, lifetime time.Duration, cond Condition,
+) (secret string, a *znode.Account, err error) {
 	secret = newSecret(name)
-	a, err = m.change(ctx, name, func(old *znode.Account) (*znode.Account, error) {
+	a, err = m.change(ctx, name, cond, func(old *znode.Account) (*znode.Account, error) {
 		if old == nil {
 			return nil, fmt.Errorf("%w: %.80q", ErrNoAccount, name)
 		}
@@ -158,13 +156,15 @@ func (m *Manager) AddSecret(ctx context.Context, name string, grace, lifetime ti
 }
 
 // change replaces an account with the result of edit. old is nil if the account does not exist.
-func (m *Manager) change(ctx context.Context, name string, edit func(old *znode.Account) (*znode.Account, error)) (*znode.Account, error) {
+func (m *Manager) change(
+	ctx context.Context, name string, cond Condition, edit func(old *znode.Account) (*znode.Account, error),
+) (*znode.Account, error) {
 	for {
 		old, stat, err := m.get(ctx, name)
 		if err != nil && !errors.Is(err, ErrNoAccount) {
 			return nil, err
 		}
-		if err := checkVersion(ctx, old); err != nil {
+		if err := cond.check(old); err != nil {
 			return nil, err
 		}
 		a, err := edit(old)
@@ -203,13 +203,13 @@ func (m *Manager) change(ctx context.Context, name string, edit func(old *znode.
 
 // Remove removes an account, or an invalid znode at its path. Members then refuse the account's clients, and its
 // sessions expire.
-func (m *Manager) Remove(ctx context.Context, name string) error {
+func (m *Manager) Remove(ctx context.Context, name string, cond Condition) error {
 	for {
 		a, stat, err := m.get(ctx, name)
 		if err != nil && stat.Czxid == 0 {
 			return err
 		}
-		if err := checkVersion(ctx, a); err != nil {
+		if err := cond.check(a); err != nil {
 			return err
 		}
 		switch out, err := m.Store.Do(ctx, &znode.Request{Ops: []znode.Op{deleteOp(name, &stat)}}); {
