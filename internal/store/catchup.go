@@ -43,7 +43,7 @@ func (s *Store) AwaitCaughtUp(ctx context.Context) error {
 	case <-s.ctx.Done():
 		return ErrClosed
 	case <-ctx.Done():
-		if obstacle := *s.obstacle.Load(); obstacle != "" {
+		if obstacle := s.currentObstacle(); obstacle != "" {
 			return fmt.Errorf("%w: %s", ErrUnavailable, obstacle)
 		}
 		return errors.Join(ErrUnavailable, errBehind, context.Cause(ctx))

@@ -55,6 +55,15 @@ func (s *Store) admit() bool {
 	return true
 }
 
+// currentObstacle returns why the cluster is too old for this member to begin serving, or "". After a reload of the tree, two
+// goroutines call admit. One of them can store its refusal after the other has admitted this member, so admission decides.
+func (s *Store) currentObstacle() string {
+	if isClosed(s.admitted) {
+		return ""
+	}
+	return *s.obstacle.Load()
+}
+
 // laterFormat returns the [record.FormatError] in err, or nil.
 func laterFormat(err error) *record.FormatError {
 	later, _ := errors.AsType[*record.FormatError](err)

@@ -27,9 +27,9 @@ func (s *Store) readings() health.Readings {
 	p := &s.probes
 	return health.Readings{
 		Leader: s.q.Leader(), Alone: p.alone.Load(), QuorumAnswers: p.quorumAnswers.Load(), LeaderSilent: s.LeaderSilent(),
-		Obstacle: *s.obstacle.Load(), Loaded: s.CaughtUp(), Revision: s.revisions.last(), Lag: p.lag.Load(), SyncedAt: s.SyncedAt(), CommitWait: s.CommitWait(),
+		Loaded: s.CaughtUp(), Revision: s.revisions.last(), Lag: p.lag.Load(), SyncedAt: s.SyncedAt(), CommitWait: s.CommitWait(),
 		StorageFull: s.DiskFull(), Wait: valueOrZero(p.wait.Load()), LeaderCheck: valueOrZero(p.leader.Load()),
-		PacketLoss: s.q.ReadPacketLoss(), Lossy: p.lossy.Load(),
+		PacketLoss: s.q.ReadPacketLoss(), Lossy: p.lossy.Load(), Obstacle: s.currentObstacle(),
 	}
 }
 

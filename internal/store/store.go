@@ -87,7 +87,7 @@ type Store struct {
 	trusted        chan struct{} // closed by awaitTrust
 	admitted       chan struct{} // closed by admit, through setAdmitted
 	setAdmitted    func()
-	obstacle       atomic.Pointer[string] // why admit has last refused; empty: the cluster is not too old
+	obstacle       atomic.Pointer[string] // why admit has last refused; see currentObstacle
 	inbox          inbox
 	revisions      revisionWaiters
 	catchUp        catchUp
