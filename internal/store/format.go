@@ -16,7 +16,15 @@ import (
 const oldestMinor = 11
 
 // OldMembers returns the registrations of the other running members that are too old for this version, in the order of their ids.
-func (s *Store) OldMembers() (old []record.Registration) {
+// It returns none until CaughtUp: after an upgrade of stopped members, the loaded tree still has their old registrations.
+func (s *Store) OldMembers() []record.Registration {
+	if !s.CaughtUp() {
+		return nil
+	}
+	return s.findOldMembers()
+}
+
+func (s *Store) findOldMembers() (old []record.Registration) {
 	all := s.replica.Registrations()
 	for _, id := range slices.Sorted(maps.Keys(all)) {
 		if id != s.self && isOld(all[id]) {
@@ -41,7 +49,7 @@ func (s *Store) admit() bool {
 		return true
 	}
 	at, obstacle := s.replica.Position(), ""
-	if old := s.OldMembers(); len(old) > 0 {
+	if old := s.findOldMembers(); len(old) > 0 {
 		obstacle = fmt.Sprintf("the member %s is older than version 0.%d.0; install 0.%[2]d.0 on all members first, or stop all of them "+
 			"for the upgrade", old[0].Name, oldestMinor)
 	} else if at.Identity.ID != 0 && at.Guard.Format < record.NewestFormat {

@@ -71,6 +71,9 @@ func TestMemberDoesNotBeginToServeBesideAnOldOne(t *testing.T) {
 	if err := m.Store.AwaitCaughtUp(t.Context()); !errors.Is(err, store.ErrUnavailable) || !strings.Contains(err.Error(), "forgotten") {
 		t.Errorf("AwaitCaughtUp = %v; want ErrUnavailable with the old member's name", err)
 	}
+	if old := m.Store.OldMembers(); len(old) > 0 {
+		t.Errorf("OldMembers = %v; want none before the member serves, because its tree may be stale", old)
+	}
 	// ZooKeeper's clients do not wait for that.
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
