@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/lockkeeper/lockkeeper/internal/store/record"
 )
@@ -27,19 +28,24 @@ func (s *Store) OldMembers() []record.Registration {
 func (s *Store) findOldMembers() (old []record.Registration) {
 	all := s.replica.Registrations()
 	for _, id := range slices.Sorted(maps.Keys(all)) {
-		if id != s.self && isOld(all[id]) {
+		if id != s.self && s.isOld(all[id]) {
 			old = append(old, all[id])
 		}
 	}
 	return old
 }
 
-// isOld reports whether a member is too old. The first two releases have no version number, but an older format. A build with
-// a version of another shape counts as new.
-func isOld(r record.Registration) bool {
+// isOld reports whether a member is too old. The first two releases have no version number, but an older format. If this
+// member's own version looks old, its builder numbers the versions differently, and only the format counts.
+func (s *Store) isOld(r record.Registration) bool {
+	return r.Format < record.NewestFormat || isOldVersion(r.Version) && !isOldVersion(s.parts.Registration.Version)
+}
+
+// isOldVersion reports whether a version such as "v0.10.0" or "0.10.0" is too old. A version of another shape counts as new.
+func isOldVersion(version string) bool {
 	var minor int
-	_, err := fmt.Sscanf(r.Version, "v0.%d.", &minor)
-	return r.Format < record.NewestFormat || err == nil && minor > 0 && minor < oldestMinor
+	_, err := fmt.Sscanf(strings.TrimPrefix(version, "v"), "0.%d.", &minor)
+	return err == nil && minor > 0 && minor < oldestMinor
 }
 
 // admit lets this member serve, unless the cluster is too old or has no id yet. It reports whether the member may serve. The

@@ -35,6 +35,7 @@ func register(t *testing.T, m *membertest.Member, r record.Registration) {
 func TestOldMembersAreRecognizedByVersionOrFormat(t *testing.T) {
 	t.Parallel()
 	m := membertest.Start(t, 1)[0]
+	quorumtest.Eventually(t, "the member accepts clients", m.Store.CaughtUp)
 	for _, tt := range []struct {
 		version string
 		format  record.Format
@@ -44,7 +45,9 @@ func TestOldMembersAreRecognizedByVersionOrFormat(t *testing.T) {
 		{"91e8994", 2, true},
 		{"v0.3.0", 3, true},
 		{"v0.10.0", 3, true},
+		{"0.10.0", 3, true},
 		{"v0.11.0", 3, false},
+		{"0.11.0", 3, false},
 		{"v0.11.0-acme", 3, false},
 		{"v1.2.0", 4, false},
 		{"dev", 3, false},
@@ -55,6 +58,15 @@ func TestOldMembersAreRecognizedByVersionOrFormat(t *testing.T) {
 			t.Errorf("version %q with format %d is old: %t; want %t", tt.version, tt.format, old, tt.old)
 		}
 	}
+}
+
+// 'make build VERSION=v0.2.0-acme' builds this code with a version that looks old.
+func TestMemberWithALowVersionNumberServesBesideItsLike(t *testing.T) {
+	t.Parallel()
+	m := membertest.Start(t, 1, func(c *membertest.Config) { c.Version = "v0.2.0-acme" })[0]
+	register(t, m, record.Registration{Version: "v0.1.0-acme", Format: record.Format3})
+	m.Restart()
+	quorumtest.Eventually(t, "the member accepts clients", m.Store.CaughtUp)
 }
 
 func TestMemberDoesNotBeginToServeBesideAnOldOne(t *testing.T) {

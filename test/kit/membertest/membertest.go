@@ -33,6 +33,9 @@ type Config struct {
 	Data     data.Config
 	Election election.Config
 
+	// Version is the version in the member's registration.
+	Version string
+
 	// BeforeStore, if not nil, is called once, when the quorum is ready and before the store starts.
 	BeforeStore func(q *quorum.Member)
 
@@ -132,7 +135,7 @@ func (m *Member) start() (err error) {
 		m.cfg.BeforeStore = nil
 	}
 	err = m.Store.Open(ctx, store.OpenConfig{
-		Quorum: m.Quorum, Registration: record.Registration{Name: m.Name()},
+		Quorum: m.Quorum, Registration: record.Registration{Name: m.Name(), Version: c.Version},
 		Tracker: m.Sessions.Deadlines, OnConfirmed: m.Sessions.Confirmed, OnReload: func() { m.reloads.Add(1) },
 		Observers: append([]store.Observer{store.ChangeFunc(m.Sessions.Changed), m.Locks, m.Barriers, m.Elections, m.Jobs}, c.Observers...),
 	})
