@@ -19,7 +19,7 @@ import (
 var errBehind = errors.New("this member has not caught up with the quorum yet")
 
 // CaughtUp reports whether the tree has reached the revision that the quorum had when the tree was
-// loaded, and has the cluster's id. It stays false in a cluster that is too old.
+// loaded, and has the cluster's id. It stays false while the cluster is too old for this member to begin serving.
 func (s *Store) CaughtUp() bool { return isClosed(s.catchUp.reached()) }
 
 // catchUpTimeout is how long a request waits for a member to catch up. After that, its client should

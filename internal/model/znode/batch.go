@@ -34,7 +34,6 @@ type Batch struct {
 	changes         []Change
 	size            int         // see Size
 	growth          int64       // of the tree's StoredBytes by this batch; may be negative
-	charges         bool        // znodes get an account; see SetAccountShare
 	share           int64       // see SetAccountShare; 0: none
 	uses            accountUses // by which this batch changes the tree's; nil without a share
 	lastZxid        int64       // the highest zxid used
@@ -102,7 +101,7 @@ func (b *Batch) Reset() {
 		fresh := NewBatch(b.tree)
 		fresh.Full, fresh.EnforceQuota, fresh.CloseLimit, fresh.Rules = b.Full, b.EnforceQuota, b.CloseLimit, b.Rules
 		fresh.MaxBytes = b.MaxBytes
-		fresh.charges, fresh.share, fresh.uses = b.charges, b.share, b.uses
+		fresh.share, fresh.uses = b.share, b.uses
 		clear(fresh.uses)
 		*b = *fresh
 		return

@@ -13,7 +13,7 @@ const (
 	OK                         Code = 0
 	ErrRuntimeInconsistency    Code = -2   // an operation of a multi after the one that failed
 	ErrMarshalling             Code = -5   // the request cannot be decoded
-	ErrUnimplemented           Code = -6   // the operation does not exist, or a member is too old for it
+	ErrUnimplemented           Code = -6   // the operation does not exist
 	ErrBadArguments            Code = -8   // a path, flag or number is invalid
 	ErrNoNode                  Code = -101 // the znode, or its parent, does not exist
 	ErrNoAuth                  Code = -102 // an ACL or the client's role forbids the operation

@@ -1,8 +1,6 @@
 package znode
 
-import (
-	"slices"
-)
+import "slices"
 
 // checkFree succeeds if a new queue entry would hold the lock at once. It also succeeds if the session
 // already has an entry with the same Protected id. The request is then a repeated one, and its create

@@ -61,10 +61,10 @@ func (n *Node) chargeTo(account string) {
 	}
 }
 
-// SetAccountShare makes an empty batch store each znode's account, and limit each
-// account to a percentage of the sessions and of MaxBytes. 0 and 100 mean no limit.
+// SetAccountShare makes an empty batch limit each account to a percentage of the sessions and of MaxBytes. 0 and 100 mean
+// no limit.
 func (b *Batch) SetAccountShare(percent int) {
-	b.charges, b.share, b.uses = true, 0, nil
+	b.share, b.uses = 0, nil
 	if percent > 0 && percent < 100 {
 		b.share, b.uses = int64(percent), accountUses{}
 	}
@@ -85,9 +85,6 @@ func (b *Batch) useOf(account string) accountUse {
 
 // charge sets the account of a znode that the current request writes.
 func (b *Batch) charge(c *Content) {
-	if !b.charges {
-		return
-	}
 	if s, ok := b.Session(c.Owner); ok && s.Account != "" {
 		c.Account = s.Account
 	} else if account := accountOf(b.auth); account != "" {

@@ -10,7 +10,7 @@ package record
 // revisions of the table's keys belong to the next checkpoint, which may never be finished.
 type Marker struct {
 	// Revision is that of the last batch in the table. It is 0 if a takeover, a restore or an import has written the marker.
-	// The table is then current as of the marker's own revision, because every earlier batch also wrote the table.
+	// The table is then current as of the marker's own revision, and no earlier batch counts.
 	Revision int64
 }
 
