@@ -55,7 +55,7 @@ func (m *member) transferLeadership() {
 	defer cancel()
 	started := time.Now()
 	err := m.quorum.TransferLeadership(ctx)
-	if err == nil {
+	if err == nil && m.store.CaughtUp() { // a member that serves no clients yet forwards nothing, so Barrier would time out
 		err = m.store.Barrier(ctx)
 	}
 	switch {

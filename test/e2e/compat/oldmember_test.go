@@ -52,6 +52,17 @@ func TestMemberIsNotReadyBesideAnOlderOne(t *testing.T) {
 		t.Errorf("an acquire at the upgraded member gets %d %s, %v; want 503", resp.StatusCode, resp.Body, err)
 	}
 
+	// As the leader, it still commits the requests of the others, and hands over when it stops.
+	third := only(c, c.Members[2])
+	third.MustRun(t, "member", "move-leader", upgraded.Name, "--timeout", "1m")
+	third.MustRun(t, "lock", "job", "--", "true")
+	before := len(upgraded.Log(t))
+	upgraded.Stop(t)
+	if log := upgraded.Log(t)[before:]; strings.Contains(log, "leadership not transferred") {
+		t.Errorf("the upgraded member stops with this log:\n%s", log)
+	}
+	upgraded.Restart(t)
+
 	restartAs(t, old, release)
 	c.WaitReady(t, c.Members...)
 	holds.check(t, only(c, upgraded))
