@@ -82,6 +82,10 @@ func (m *Member) CompareData(ctx context.Context) error {
 // logUnconfirmed logs the error of a round that has asked all members. It advises a replacement only if err casts doubt
 // on this member's data, which a late hash or a failed read index does not.
 func (m *Member) logUnconfirmed(err error) {
+	if name := m.OldPeer(); name != "" {
+		m.log.Warn("a member is too old to compare the data; keep this member's data, and see 'lockkeeper manual upgrading'", "peer", name)
+		return
+	}
 	inDoubt := errors.Is(err, errSkippedWrite) || errors.Is(err, errUnconfirmed) && !errors.Is(err, errLateHash)
 	if !inDoubt {
 		m.log.Warn("waiting for other members to compare the data; start all members, and check their load and the network", "err", err)
@@ -116,7 +120,7 @@ func (m *Member) compareOnce(ctx context.Context, askLeader, allAtOnce bool, tim
 		atOnce = len(members)
 	}
 	for group := range slices.Chunk(asked, atOnce) {
-		// Each member has further time to hash: an older one that is given up continues beside the next one. The minimum
+		// Each member has further time to hash: one that got etcd's request continues beside the next one. The minimum
 		// lets a member that stays behind give its last answer, so that it does not count as late.
 		groupCtx, cancel := context.WithTimeout(ctx, timeout+max(damage.HashTime(m.SizeInUse()), followerTimeout))
 		deadline, _ := groupCtx.Deadline() // the asked member can notice it before groupCtx does

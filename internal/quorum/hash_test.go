@@ -242,6 +242,29 @@ func TestComparisonSendsNoRequestOfEtcdToAMemberThatServes(t *testing.T) {
 	}
 }
 
+// Members up to 0.6.0 do not know the request for a hash. Their answer must not count as a sign of damage.
+func TestMemberNamesAPeerThatIsTooOldToCompare(t *testing.T) {
+	t.Parallel()
+	old := httptest.NewUnstartedServer(http.NotFoundHandler()) // gRPC reads 404 as Unimplemented
+	old.Config.Protocols = new(http.Protocols)
+	old.Config.Protocols.SetUnencryptedHTTP2(true)
+	old.Start()
+	t.Cleanup(old.Close)
+	var log quorumtest.LogBuffer
+	configs := quorumtest.Configs(t, 2)
+	configs[0].AdvertiseClientURL, configs[1].Logger = old.URL, slog.New(slog.NewTextHandler(&log, nil))
+	m := quorumtest.StartAll(t, configs...)[1]
+	quorumtest.WaitLeader(t, m)
+	put(t, m, "a", "1")
+	closeMembers(t, m)
+
+	m = quorumtest.Start(t, configs[1])
+	quorumtest.Eventually(t, "the member logs why it waits", func() bool { return strings.Contains(log.String(), "compare the data") })
+	if name := m.OldPeer(); name != configs[0].Name || strings.Contains(log.String(), "member remove") {
+		t.Errorf("OldPeer = %q; want %q, and no advice to remove this member:\n%s", name, configs[0].Name, log.String())
+	}
+}
+
 // startClientProxy is startPeerProxy for a client listener.
 func startClientProxy(t *testing.T, target string, onRequest func(*http.Request)) string {
 	t.Helper()

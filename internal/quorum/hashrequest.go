@@ -54,7 +54,21 @@ func (l peerLink) callHash(ctx context.Context, want hashRange) (reply hashReply
 	}
 	defer func() { _ = conn.Close() }() // the call has ended
 	err = invoke(ctx, conn, hashMethod, want, &reply)
+	if old := l.from.oldPeer.Load(); status.Code(err) == codes.Unimplemented {
+		l.from.oldPeer.Store(new(l.to.Name))
+	} else if old != nil && *old == l.to.Name {
+		l.from.oldPeer.CompareAndSwap(old, nil)
+	}
 	return reply, err
+}
+
+// OldPeer returns the name of a member whose version is too old to confirm this member's data, or "" if the last comparison
+// has found none.
+func (m *Member) OldPeer() string {
+	if name := m.oldPeer.Load(); name != nil {
+		return *name
+	}
+	return ""
 }
 
 // etcdHash sends etcd's request to the peer listener. Unless a compaction has stored the hash, the member applies nothing

@@ -87,6 +87,7 @@ type Member struct {
 	mayCompact    atomic.Int64  // see AllowCompaction
 	committedTerm atomic.Uint64 // term in which this member has committed an entry as the only voter; 0: none; see commitInTerm
 
+	oldPeer       atomic.Pointer[string]            // see OldPeer
 	presenceLinks atomic.Pointer[http.Transport]    // the connections that presenceLoop keeps open; nil: none
 	packetLoss    atomic.Pointer[health.PacketLoss] // see ReadPacketLoss
 	probes        singleflight.Group                // see ProbeLeader

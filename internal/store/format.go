@@ -56,8 +56,7 @@ func (s *Store) admit() bool {
 	}
 	at, obstacle := s.replica.Position(), ""
 	if old := s.findOldMembers(); len(old) > 0 {
-		obstacle = fmt.Sprintf("the member %s is older than version 0.%d.0; install 0.%[2]d.0 on all members first, or stop all of them "+
-			"for the upgrade", old[0].Name, oldestMinor)
+		obstacle = oldMemberObstacle(old[0].Name)
 	} else if at.Identity.ID != 0 && at.Guard.Format < record.NewestFormat {
 		obstacle = fmt.Sprintf("the cluster still uses storage format %d; start or remove the members that do not run", at.Guard.Format)
 	}
@@ -75,7 +74,15 @@ func (s *Store) currentObstacle() string {
 	if isClosed(s.admitted) {
 		return ""
 	}
+	if name := s.q.OldPeer(); name != "" && !isClosed(s.trusted) { // admit does not run before members have confirmed the data
+		return oldMemberObstacle(name)
+	}
 	return *s.obstacle.Load()
+}
+
+func oldMemberObstacle(name string) string {
+	return fmt.Sprintf("the member %s is older than version 0.%d.0; install 0.%[2]d.0 on all members first, or stop all of them "+
+		"for the upgrade", name, oldestMinor)
 }
 
 // laterFormat returns the [record.FormatError] in err, or nil.
