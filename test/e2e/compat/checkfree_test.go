@@ -7,8 +7,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"github.com/lockkeeper/lockkeeper/internal/testkit/buildtest"
-	"github.com/lockkeeper/lockkeeper/internal/testkit/clustertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/buildtest"
+	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
 )
 
 // TestReleasedLeaderGrantsAFreeLock tries a free lock that has a persistent child with the name of a queue entry. A leader of
