@@ -19,7 +19,6 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/access"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lock"
-	"github.com/lockkeeper/lockkeeper/lock/data"
 	"github.com/lockkeeper/lockkeeper/test/kit/httpcall"
 	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 )
@@ -429,7 +428,7 @@ func TestConditionalChangesOfAnAccount(t *testing.T) {
 
 func TestValueIsCreatedOnlyOnce(t *testing.T) {
 	m := membertest.StartOne(t)
-	a := newAPIOf(t, m, nil, func(c *Config) { c.Values = data.New(data.Config{Store: m.Store, Locks: m.Locks}) })
+	a := newAPIOf(t, m, nil)
 	s := accountServer{t: t, adminAt: serveWithPolicy(t, a, access.Policy{LocalAdmin: true})}
 	for _, want := range []int{http.StatusOK, http.StatusPreconditionFailed} {
 		if status, r := s.send("admin", "PUT", "/v1/data/once?version=none", "x"); status != want || r["version"] != 0.0 {

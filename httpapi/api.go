@@ -45,8 +45,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/lock/stored"
 )
 
-// A Config has the services and settings of an [API]. Sessions, Locks, Subscribe, Health, Status, Revision,
-// Cluster and Endpoints are required. If one of the other services is nil, the API returns 404 for its routes.
+// A Config has the services and settings of an [API]. Services, Health, Status, Revision, Cluster and Endpoints are
+// required. If an optional part, such as Members or Snapshot, is nil, the API returns 404 for its routes.
 type Config struct {
 	service.Services
 
@@ -102,16 +102,7 @@ type Config struct {
 
 // Validate returns an error that lists every missing required field and every invalid limit.
 func (c Config) Validate() error {
-	var problems []error
-	if c.Sessions == nil {
-		problems = append(problems, errors.New("httpapi needs Sessions"))
-	}
-	if c.Locks == nil {
-		problems = append(problems, errors.New("httpapi needs Locks"))
-	}
-	if c.Subscribe == nil {
-		problems = append(problems, errors.New("httpapi needs Subscribe"))
-	}
+	problems := []error{c.Services.Validate()}
 	if c.Health == nil || c.Status == nil || c.Revision == nil || c.Cluster == nil || c.Endpoints == nil {
 		problems = append(problems, errors.New("httpapi needs Health, Status, Revision, Cluster and Endpoints"))
 	}

@@ -57,10 +57,6 @@ func newCandidateBody(c *lock.Contender, ends reservationEnds) *contenderBody {
 // observe streams the state of an election and its changes, until the client disconnects or the server closes.
 // The event "asked" reports a candidate with a higher priority, to which the leader is asked to hand over.
 func (c *call) observe() error {
-	e := c.api.cfg.Elections
-	if e == nil {
-		return errUnknownRoute
-	}
 	name, err := c.name()
 	if err != nil {
 		return err
@@ -77,7 +73,7 @@ func (c *call) observe() error {
 	if err := c.takeStreamSlot(); err != nil {
 		return err
 	}
-	observer, err := e.Observe(name)
+	observer, err := c.api.cfg.Elections.Observe(name)
 	if err != nil {
 		return err
 	}

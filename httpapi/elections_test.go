@@ -148,13 +148,3 @@ func TestObserveStreamsEachLeader(t *testing.T) {
 		t.Errorf("event = %v; want the second leader and no request", m)
 	}
 }
-
-func TestElectionRoutesAreUnknownWithoutElections(t *testing.T) {
-	a := newFixture().start(t)
-	for _, r := range []string{"campaign", "enqueue", "proclaim", "handover"} {
-		req := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v1/elections/n/"+r, http.NoBody)
-		rec := httptest.NewRecorder()
-		a.Handler().ServeHTTP(rec, req)
-		wantProblem(t, rec, http.StatusNotFound, "unknown_route")
-	}
-}

@@ -197,7 +197,9 @@ func TestPanicFailsOnlyItsRequest(t *testing.T) {
 
 func TestNewReportsMissingConfig(t *testing.T) {
 	_, err := New(Config{Limits: Limits{MaxInFlight: -1, ReadTimeout: time.Second}})
-	for _, want := range []string{"Sessions", "Locks", "Subscribe", "Health", "MaxInFlight", "ReadTimeout"} {
+	for _, want := range []string{
+		"Sessions", "Locks", "Barriers", "Values", "Elections", "Fences", "Names", "Subscribe", "Health", "MaxInFlight", "ReadTimeout",
+	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("New: %v; want it to mention %s", err, want)
 		}

@@ -43,10 +43,10 @@ func (c *call) events() error {
 	// The revision is read before subscribing, so a client that resumes with this id misses no event. The index
 	// is higher than that of any event, so the id marks the end of the revision.
 	start := lock.EventID{Revision: c.api.cfg.Revision(), Index: math.MaxInt32}
-	sub, err := service.Events(c.r.Context(), c.api.service, prefix, after)
+	sub, err := c.api.service.Events(c.r.Context(), prefix, after)
 	gap := after != nil && errors.Is(err, lock.ErrEventsGone)
 	if gap {
-		sub, err = service.Events(c.r.Context(), c.api.service, prefix, nil)
+		sub, err = c.api.service.Events(c.r.Context(), prefix, nil)
 	}
 	if err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/election"
 	"github.com/lockkeeper/lockkeeper/httpapi/service"
 	"github.com/lockkeeper/lockkeeper/internal/access"
 
@@ -74,7 +75,7 @@ func (f *fakeSessions) Close(context.Context, lease.ID, znode.Owner) (int64, err
 
 func (f *fakeSessions) ForceClose(context.Context, lease.ID) (int64, error) { return 100, f.fail }
 
-func (f *fakeSessions) Attach(_ context.Context, id lease.ID, member uint64, _ time.Duration) (lease.KeepAliveResult, error) {
+func (f *fakeSessions) Attach(_ context.Context, id lease.ID, member uint64, _ time.Duration, _ znode.Origin) (lease.KeepAliveResult, error) {
 	s := session7
 	s.ID, s.Owner = id, znode.Owner{Member: member, Generation: 4}
 	return lease.KeepAliveResult{Session: s, Deadline: noon, Revision: 100}, f.fail
@@ -82,6 +83,14 @@ func (f *fakeSessions) Attach(_ context.Context, id lease.ID, member uint64, _ t
 
 func (f *fakeSessions) KeepAliveAll(context.Context, []lease.Attachment) ([]lease.LostError, error) {
 	return nil, f.fail
+}
+
+func (f *fakeSessions) Liveness(_ context.Context, ids []lease.ID) (map[lease.ID]lease.Liveness, error) {
+	found := map[lease.ID]lease.Liveness{}
+	for _, id := range ids {
+		found[id] = lease.Liveness{Silent: time.Second, ExpiresIn: 14 * time.Second}
+	}
+	return found, nil
 }
 
 func (f *fakeSessions) RaiseTTL(context.Context, lease.Attachment, time.Duration) error { return nil }
@@ -157,7 +166,7 @@ func (f *fakeLocks) Release(ctx context.Context, r lock.Release) (lock.ReleaseRe
 	return lock.ReleaseResult{Name: r.Name, Token: 9, Revision: 102, Repeated: true}, f.fail
 }
 
-func (f *fakeLocks) KeepAlive(_ context.Context, name string, _ lease.ID, _ int64) (lock.Hold, error) {
+func (f *fakeLocks) KeepHoldAlive(_ context.Context, name string, _ lease.ID, _ int64, _ lock.Token) (lock.Hold, error) {
 	f.name = name
 	return hold9, f.fail
 }
@@ -194,6 +203,14 @@ func (f *fakeLocks) Queue(_ context.Context, name string, _ int, consistency loc
 	}
 	waiter := lock.Contender{Token: 10, Session: 8, State: lock.Waiting, Position: 1, Protocol: "zookeeper", Enqueued: noon, Znode: "/orders/42/x-1"}
 	return lock.Queue{Name: name, Contenders: []lock.Contender{hold9.Contender, waiter}, Total: 2, Holding: 1, Revision: 103}, f.fail
+}
+
+func (f *fakeLocks) QueueEntry(ctx context.Context, name string, _ lock.Token, consistency lock.Read) (lock.Queue, error) {
+	return f.Queue(ctx, name, 1, consistency)
+}
+
+func (f *fakeLocks) Search(context.Context, lock.Query, lock.Read) (lock.SearchPage, error) {
+	return lock.SearchPage{Revision: 103}, f.fail
 }
 
 func (f *fakeLocks) List(_ context.Context, prefix, _ string, _ int, consistency lock.Read) (lock.Page, error) {
@@ -259,6 +276,21 @@ func (f *fakeLocks) SessionHolds(lease.ID, int) ([]string, []lock.Contender, int
 
 func (f *fakeLocks) AddSubscriber(lock.Subscriber) {}
 
+func (f *fakeLocks) EndedAmong([]lock.HoldID) []lock.HoldID { return nil }
+
+func (f *fakeLocks) AwaitSessions(context.Context, time.Duration, []lease.ID) bool { return false }
+
+func (f *fakeLocks) WithdrawInBackground(lock.Release) {}
+
+func (f *fakeLocks) WatchQueue(string) func() bool { return func() bool { return true } }
+
+// emptyElections has no elections. Its other methods panic.
+type emptyElections struct{ service.Elections }
+
+func (emptyElections) AddSubscriber(election.Subscriber) {}
+
+func (emptyElections) HandOverRequests(lease.ID, int) []election.HandOverRequest { return nil }
+
 // A fakeSubscription returns the events and errors that are sent to its channels.
 type fakeSubscription struct {
 	events chan lock.Event
@@ -302,7 +334,8 @@ func newFixture() *fixture {
 	b := &fixture{sessions: &fakeSessions{}, locks: &fakeLocks{}, barriers: &fakeBarriers{}, values: &fakeValues{}, members: &fakeMembers{}, maintenance: &fakeMaintenance{}, sub: newFakeSubscription()}
 	b.Config = Config{
 		Services: service.Services{
-			Sessions: b.sessions, Locks: b.locks, Fences: b.locks, Barriers: b.barriers, Values: b.values,
+			Sessions: b.sessions, Locks: b.locks, Fences: b.locks, Names: b.locks, Barriers: b.barriers, Values: b.values,
+			Elections: emptyElections{},
 			Subscribe: func(string, *lock.EventID) (service.Subscription, error) { return b.sub, nil },
 		},
 		Members:     b.members,
@@ -353,7 +386,7 @@ func (f *fakeLocks) ReleasePermits(ctx context.Context, r lock.Release) (lock.Re
 
 func (f *fakeLocks) KeepPermitsAlive(ctx context.Context, name string, session lease.ID, generation int64, token lock.Token) (lock.Hold, error) {
 	f.releaseRequest.Token = token
-	return f.KeepAlive(ctx, name, session, generation)
+	return f.KeepHoldAlive(ctx, name, session, generation, token)
 }
 
 func (f *fakeLocks) Semaphore(_ context.Context, name string, _ lock.Token, _ int, consistency lock.Read) (lock.Semaphore, error) {
@@ -387,7 +420,8 @@ func newAPIOf(t *testing.T, m *membertest.Member, log *slog.Logger, tweaks ...fu
 	cfg := Config{
 		Logger: log,
 		Services: service.Services{
-			Sessions: m.Sessions, Locks: m.Locks, Fences: m.Locks, Names: m.Locks, Elections: m.Elections, Barriers: m.Barriers, Subscribe: service.Subscriber(m.Locks.Subscribe),
+			Sessions: m.Sessions, Locks: m.Locks, Fences: m.Locks, Names: m.Locks, Elections: m.Elections, Barriers: m.Barriers,
+			Values: m.Data, Subscribe: service.Subscriber(m.Locks.Subscribe),
 		},
 		Accounts: accounts, AccountManager: &access.Manager{Store: m.Store}, Jobs: m.Jobs,
 		Health: func() Health { return Health{Quorum: true} }, Status: func() Status { return Status{} },

@@ -17,9 +17,6 @@ type FencePage struct {
 }
 
 func (c *call) listFences() error {
-	if c.api.cfg.Fences == nil {
-		return errUnknownRoute
-	}
 	_, query, consistency, err := c.listParams()
 	if err != nil {
 		return err

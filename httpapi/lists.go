@@ -155,9 +155,6 @@ func (c *call) searchContext(query *lock.Query, consistency *lock.Read) (context
 
 // searchUses returns the result of a search, and the context in which it ran.
 func (c *call) searchUses(query *lock.Query, consistency lock.Read) (ctx context.Context, page lock.SearchPage, err error) {
-	if c.api.cfg.Names == nil {
-		return nil, page, errUnknownRoute
-	}
 	if ctx, err = c.searchContext(query, &consistency); err != nil {
 		return nil, page, err
 	}

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/httpapi/service"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
@@ -105,7 +104,7 @@ func (c *call) findReservationEnds(n int, queue func(i int) *lock.Queue) reserva
 		return nil
 	}
 	asked := time.Now()
-	found, _ := service.Liveness(c.r.Context(), c.api.service, sessions) // it has its own time limit
+	found, _ := c.api.cfg.Sessions.Liveness(c.r.Context(), sessions) // it has its own time limit
 	ends := make(reservationEnds, len(found))
 	for id, l := range found {
 		ends[id] = asked.Add(l.ExpiresIn)

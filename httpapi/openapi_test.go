@@ -14,13 +14,10 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/httpapi/service"
-
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/getkin/kin-openapi/openapi3filter"
 	"github.com/getkin/kin-openapi/routers"
 
-	"github.com/lockkeeper/lockkeeper/election"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/test/kit/spectest"
 )
@@ -260,12 +257,6 @@ func wantFields(t *testing.T, rec *httptest.ResponseRecorder, status int, want m
 	return got
 }
 
-// emptyElections enables the routes of elections for requests that are rejected before they reach the
-// service.
-type emptyElections struct{ service.Elections }
-
-func (emptyElections) AddSubscriber(election.Subscriber) {}
-
 // The API accepts exactly the described fields and parameters. An error for an unknown one lists those that
 // are accepted.
 func TestSpecHasEveryField(t *testing.T) {
@@ -274,7 +265,6 @@ func TestSpecHasEveryField(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := newFixture()
-	b.Elections = emptyElections{}
 	a := b.start(t)
 	accepted := func(method, path, body string) []string {
 		rec := httptest.NewRecorder()

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"errors"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/service"
 )
@@ -80,9 +79,6 @@ func respond[T any](ctx context.Context, c *call, op service.Operation[T], send 
 		r.Ticket = c.param
 	}
 	result, err := service.Do(ctx, c.api.service, op, r)
-	if errors.Is(err, service.ErrNotServed) {
-		return errUnknownRoute
-	}
 	if err != nil {
 		return err
 	}

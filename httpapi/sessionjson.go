@@ -1,11 +1,9 @@
 package httpapi
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/httpapi/service"
 	"github.com/lockkeeper/lockkeeper/lease"
 )
 
@@ -66,12 +64,11 @@ type livenessFields struct {
 	ExpiresInMS *int64 `json:"expires_in_ms,omitempty"`
 }
 
-// newLivenessFields describes the client of s. found and unknown are the results of [service.Liveness].
+// newLivenessFields describes the client of s. found and unknown are the results of [lease.Sessions.Liveness].
 func newLivenessFields(s *lease.Session, found map[lease.ID]lease.Liveness, unknown error) livenessFields {
 	fields := livenessFields{Protocol: s.Protocol, Address: s.Origin.Address, Client: s.Origin.Client}
 	l, ok := found[s.ID]
 	switch {
-	case errors.Is(unknown, service.ErrNotServed):
 	case unknown != nil:
 		fields.Unknown = unknown.Error()
 	case !ok:

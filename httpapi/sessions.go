@@ -3,7 +3,6 @@ package httpapi
 import (
 	"strings"
 
-	"github.com/lockkeeper/lockkeeper/httpapi/service"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
@@ -18,7 +17,7 @@ func (c *call) keepSessionAlive() error {
 		return err
 	}
 	ctx := c.requestContext()
-	if err := service.AuthorizeSession(ctx, c.api.service, id); err != nil {
+	if err := c.api.service.AuthorizeSession(ctx, id); err != nil {
 		return err
 	}
 	if c.in.TTL != 0 {
@@ -51,14 +50,14 @@ func (c *call) getSession() error {
 		return err
 	}
 	ctx := c.requestContext()
-	if err := service.AuthorizeSession(ctx, c.api.service, id); err != nil {
+	if err := c.api.service.AuthorizeSession(ctx, id); err != nil {
 		return err
 	}
 	s, revision, err := c.api.cfg.Sessions.Get(ctx, id, consistency)
 	if err != nil {
 		return err
 	}
-	found, unknown := service.Liveness(ctx, c.api.service, []lease.ID{id})
+	found, unknown := c.api.cfg.Sessions.Liveness(ctx, []lease.ID{id})
 	return c.sendJSON(struct {
 		sessionFields
 		livenessFields
@@ -78,7 +77,7 @@ func (c *call) getSessionHolds() error {
 		return err
 	}
 	ctx := c.requestContext()
-	if err := service.AuthorizeSession(ctx, c.api.service, id); err != nil {
+	if err := c.api.service.AuthorizeSession(ctx, id); err != nil {
 		return err
 	}
 	_, revision, err := c.api.cfg.Sessions.Get(ctx, id, consistency)
@@ -138,7 +137,7 @@ func (c *call) listSessions() error {
 	for i := range page {
 		ids[i] = page[i].ID
 	}
-	found, unknown := service.Liveness(ctx, c.api.service, ids)
+	found, unknown := c.api.cfg.Sessions.Liveness(ctx, ids)
 	type entry struct {
 		sessionFields
 		livenessFields
@@ -168,8 +167,9 @@ func (c *call) closeSession() error {
 	default:
 		return badInput(ForceCloseHeader, "is not a boolean", "send true or false")
 	}
-	c.in.Force = force || c.isOthersSession(id)                              // only for the audit log
-	if err := service.AuthorizeSession(ctx, c.api.service, id); err != nil { // check first, because the request to close also counts as a keepalive
+	c.in.Force = force || c.isOthersSession(id) // only for the audit log
+	// Check first, because the request to close also counts as a keepalive.
+	if err := c.api.service.AuthorizeSession(ctx, id); err != nil {
 		return err
 	}
 	var revision int64

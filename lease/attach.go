@@ -49,24 +49,19 @@ func (s *Sessions) current(ctx context.Context, id ID, generation int64) (Sessio
 
 // Attach attaches a session to a new connection, which the given member serves, and waits until a
 // keepalive is confirmed. The Owner in the result has the new connection's generation. A ttl other
-// than 0 replaces the session's TTL, within the limits of [Config].
+// than 0 replaces the session's TTL, within the limits of [Config]. An origin other than zero replaces its origin.
 //
 // Attach returns the error of [Sessions.AllowedTTL] for the TTL, a [*LostError], [znode.ErrSessionMoved] if
 // the session was attached to another connection at the same time, and errors of [store.Store.Do]. A shorter TTL
 // can end the session, so Attach also returns [znode.ErrNoAuth] if [Sessions.Close] would.
-func (s *Sessions) Attach(ctx context.Context, id ID, member uint64, ttl time.Duration) (KeepAliveResult, error) {
-	return s.AttachFrom(ctx, id, member, ttl, znode.Origin{})
-}
-
-// AttachFrom is [Sessions.Attach] that also replaces the session's origin, unless origin is zero.
-func (s *Sessions) AttachFrom(ctx context.Context, id ID, member uint64, ttl time.Duration, origin znode.Origin) (KeepAliveResult, error) {
+func (s *Sessions) Attach(ctx context.Context, id ID, member uint64, ttl time.Duration, origin znode.Origin) (KeepAliveResult, error) {
 	if err := s.checkACLs(ctx, id); err != nil {
 		return KeepAliveResult{}, err
 	}
 	return s.Reconnect(ctx, id, member, ttl, origin)
 }
 
-// Reconnect is [Sessions.AttachFrom] for a ZooKeeper client that has sent the session's password. It checks no ACL.
+// Reconnect is [Sessions.Attach] for a ZooKeeper client that has sent the session's password. It checks no ACL.
 func (s *Sessions) Reconnect(ctx context.Context, id ID, member uint64, ttl time.Duration, origin znode.Origin) (KeepAliveResult, error) {
 	// Another member may just have assigned the latest generation.
 	if err := s.store.Sync(ctx); err != nil {

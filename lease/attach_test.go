@@ -45,7 +45,7 @@ func TestAttach(t *testing.T) {
 	if s.Owner != first {
 		t.Errorf("opened with owner %v; want %v", s.Owner, first)
 	}
-	at, err := m.Sessions.Attach(patient(t), s.ID, 6, 0)
+	at, err := m.Sessions.Attach(patient(t), s.ID, 6, 0, znode.Origin{})
 	want := znode.Owner{Member: 6, Generation: 2}
 	if err != nil || at.Session.Owner != want || at.Deadline.IsZero() {
 		t.Fatalf("attached %+v, %v", at, err)
@@ -66,7 +66,7 @@ func TestAttach(t *testing.T) {
 	if f.ended[s.ID] != lease.Closed {
 		t.Errorf("the subscriber got the ends %v; want Closed", f.ended)
 	}
-	_, err = m.Sessions.Attach(patient(t), s.ID, 6, 0)
+	_, err = m.Sessions.Attach(patient(t), s.ID, 6, 0, znode.Origin{})
 	wantLost(t, err, s.ID, lease.Closed)
 }
 
@@ -109,7 +109,7 @@ func TestLaggingMemberRejectsNoLiveSession(t *testing.T) {
 			if call.name == "look-up" {
 				s = open(t, leader, lease.Options{Owner: znode.Owner{Member: 1, Generation: 1}}).Session
 			}
-			moved, err := leader.Sessions.Attach(patient(t), s.ID, 2, 0)
+			moved, err := leader.Sessions.Attach(patient(t), s.ID, 2, 0, znode.Origin{})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -54,7 +54,7 @@ func TestExpiredSessionsWithEphemeralsAreCountedOnce(t *testing.T) {
 	} {
 		id := open(t, m, lease.Options{TTL: time.Hour}).Session.ID
 		prepare(id)
-		require(m.Sessions.Attach(patient(t), id, 1, lease.MinTTL))
+		require(m.Sessions.Attach(patient(t), id, 1, lease.MinTTL, znode.Origin{}))
 	}
 	quorumtest.Eventually(t, "all sessions end", func() bool { return count(m) == 0 })
 	families, err := r.Gather()

@@ -35,9 +35,9 @@ func TestLaggingMemberAnswersNothingFromItsOldTree(t *testing.T) {
 			return err
 		},
 		"an attach": func(ctx context.Context, h lock.Hold) error {
-			_, err := leader.Sessions.Attach(t.Context(), h.Session, 1, 0)
+			_, err := leader.Sessions.Attach(t.Context(), h.Session, 1, 0, znode.Origin{})
 			if err == nil {
-				_, err = behind.Sessions.Attach(ctx, h.Session, 2, 0)
+				_, err = behind.Sessions.Attach(ctx, h.Session, 2, 0, znode.Origin{})
 			}
 			return err
 		},

@@ -39,7 +39,7 @@ func TestConnectionEndsWithItsSessionOrItsStore(t *testing.T) {
 	c.expectClosed()
 
 	c = open()
-	if _, err := m.Sessions.Attach(t.Context(), znode.SessionID(c.session.SessionID), 1, 0); err != nil {
+	if _, err := m.Sessions.Attach(t.Context(), znode.SessionID(c.session.SessionID), 1, 0, znode.Origin{}); err != nil {
 		t.Fatal(err)
 	}
 	c.expectClosed()

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/internal/system/clock"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
@@ -41,7 +42,7 @@ func TestHandshakeNoticesAMoveBeforeItsConnectionIsRegistered(t *testing.T) {
 	if err := c.openSession(ctx, &jute.ConnectRequest{}, lease.MaxTTL); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := m.Sessions.Attach(ctx, c.session, m.Store.Member(), 0); err != nil {
+	if _, err := m.Sessions.Attach(ctx, c.session, m.Store.Member(), 0, znode.Origin{}); err != nil {
 		t.Fatal(err)
 	}
 	membertest.CheckError(t, "registerSession", c.registerSession(), errSessionMoved)

@@ -67,7 +67,7 @@ func (s *Service) authorize(ctx context.Context, r *Request) error {
 
 // AuthorizeSession returns an error if the client may not use a session: one that another account or a
 // ZooKeeper client has opened. Operators may use every session.
-func AuthorizeSession(ctx context.Context, s *Service, id lease.ID) error {
+func (s *Service) AuthorizeSession(ctx context.Context, id lease.ID) error {
 	client := access.ClientOf(ctx)
 	if client == nil {
 		return nil
@@ -109,7 +109,7 @@ func namesOf(r *Request) []string {
 }
 
 // Events opens a subscription to the events of the names that the client may read. See [Subscribe].
-func Events(ctx context.Context, s *Service, prefix string, after *lock.EventID) (Subscription, error) {
+func (s *Service) Events(ctx context.Context, prefix string, after *lock.EventID) (Subscription, error) {
 	source, err := s.Subscribe(prefix, after)
 	client := access.ClientOf(ctx)
 	if err != nil || client == nil {

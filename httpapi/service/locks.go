@@ -5,7 +5,6 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/access"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
-	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 )
 
@@ -79,24 +78,13 @@ func releaseOf(r *Request) lock.Release {
 	}
 }
 
-// holdKeeper has a method of [lock.Locker] that is not in [Locks], because other programs may implement that interface.
-type holdKeeper interface {
-	KeepHoldAlive(ctx context.Context, name string, session lease.ID, generation int64, token lock.Token) (lock.Hold, error)
-}
-
-var _ holdKeeper = (*lock.Locker)(nil)
-
 // KeepAlive keeps a session alive, and returns its hold of a lock or its waiter in the lock's queue. With r.Token, it
 // fails unless that hold or waiter still exists.
 func (s *Service) KeepAlive(ctx context.Context, r *Request) (lock.Hold, error) {
 	if err := requireSession(r); err != nil {
 		return lock.Hold{}, err
 	}
-	if r.Token == 0 {
-		return s.Locks.KeepAlive(ctx, r.Name, r.Session, r.Generation)
-	}
-	locks, ok := s.Locks.(holdKeeper)
-	return ifServed(ok, func() (lock.Hold, error) { return locks.KeepHoldAlive(ctx, r.Name, r.Session, r.Generation, r.Token) })
+	return s.Locks.KeepHoldAlive(ctx, r.Name, r.Session, r.Generation, r.Token)
 }
 
 // Downgrade changes a hold from mode write to mode read.
@@ -129,8 +117,8 @@ func (s *Service) ReleaseAll(ctx context.Context, r *Request) ([]lock.ReleaseRes
 
 // Queue lists the holders and the waiters of a lock, or only the one with r.Token.
 func (s *Service) Queue(ctx context.Context, r *Request) (lock.Queue, error) {
-	if locker, ok := s.Locks.(*lock.Locker); ok && r.Token != 0 {
-		return locker.QueueEntry(ctx, r.Name, r.Token, r.Read)
+	if r.Token != 0 {
+		return s.Locks.QueueEntry(ctx, r.Name, r.Token, r.Read)
 	}
 	return s.Locks.Queue(ctx, r.Name, r.Limit, r.Read)
 }
@@ -166,7 +154,7 @@ func (s *Service) Fence(ctx context.Context, r *Request) (lock.Fence, error) {
 
 // DeleteFence deletes a fence, and returns it as it was. With a token, it fails if the fence has seen a higher one.
 func (s *Service) DeleteFence(ctx context.Context, r *Request) (lock.Fence, error) {
-	return ifServed(s.Fences != nil, func() (lock.Fence, error) { return s.Fences.DeleteFence(ctx, r.Name, r.Token) })
+	return s.Fences.DeleteFence(ctx, r.Name, r.Token)
 }
 
 // CheckFence checks a lock's token against a fence. The fence records the highest token that it has accepted, and

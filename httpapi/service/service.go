@@ -18,9 +18,6 @@ import (
 	"github.com/lockkeeper/lockkeeper/lock"
 )
 
-// ErrNotServed is the error of operations that this member does not serve.
-var ErrNotServed = errors.New("this member does not serve this kind of request")
-
 // PriorityDivisor reserves one in so many slots for requests in progress for priority requests, such as releases.
 // Otherwise too many acquires could keep out the releases for which they wait.
 const PriorityDivisor = 8

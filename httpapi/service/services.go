@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/election"
@@ -12,8 +13,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/lock/data"
 )
 
-// Services are the parts of a member that carry out the operations. Sessions, Locks and Subscribe are required. If
-// another service is nil, its operations fail with [ErrNotServed].
+// Services are the parts of a member that carry out the operations. All but WaitFresh are required.
 type Services struct {
 	Sessions  Sessions
 	Locks     Locks
@@ -27,6 +27,25 @@ type Services struct {
 	// WaitFresh waits until the tree is as recent as read requires. A read calls it before it takes a scarce slot.
 	// Nil: the read waits while it has the slot.
 	WaitFresh func(ctx context.Context, read lock.Read) error
+}
+
+// Validate returns an error that lists every missing service.
+func (s *Services) Validate() error {
+	var problems []error
+	require := func(name string, present bool) {
+		if !present {
+			problems = append(problems, errors.New("the service "+name+" is missing"))
+		}
+	}
+	require("Sessions", s.Sessions != nil)
+	require("Locks", s.Locks != nil)
+	require("Barriers", s.Barriers != nil)
+	require("Values", s.Values != nil)
+	require("Elections", s.Elections != nil)
+	require("Fences", s.Fences != nil)
+	require("Names", s.Names != nil)
+	require("Subscribe", s.Subscribe != nil)
+	return errors.Join(problems...)
 }
 
 // Sessions has the methods of [lease.Sessions] that clients use.
@@ -47,8 +66,8 @@ type Sessions interface {
 	Open(ctx context.Context, o lease.Options) (lease.KeepAliveResult, error)
 	// Attach attaches an existing session to a new connection. member is the id of this member, which serves the
 	// connection. Requests of the session's earlier connection then fail. A ttl other than 0 replaces the session's
-	// TTL.
-	Attach(ctx context.Context, id lease.ID, member uint64, ttl time.Duration) (lease.KeepAliveResult, error)
+	// TTL, and an origin other than zero replaces its origin.
+	Attach(ctx context.Context, id lease.ID, member uint64, ttl time.Duration, origin znode.Origin) (lease.KeepAliveResult, error)
 	// KeepAliveAll sends keepalives for several sessions, waits until the leader has confirmed them, and
 	// returns the sessions that have ended. It skips sessions that were attached to another connection since.
 	KeepAliveAll(ctx context.Context, list []lease.Attachment) (lost []lease.LostError, err error)
@@ -68,6 +87,9 @@ type Sessions interface {
 	// page, or 0 at the end.
 	List(ctx context.Context, after lease.ID, limit int, read lock.Read) (page []lease.Session, next lease.ID, revision int64, err error)
 	KeepAlive(ctx context.Context, id lease.ID, generation int64) (lease.KeepAliveResult, error)
+	// Liveness asks the leader about the keepalives of sessions. The text of an error explains to an operator why they
+	// are not known.
+	Liveness(ctx context.Context, ids []lease.ID) (map[lease.ID]lease.Liveness, error)
 	// AllowedTTL returns the TTL of a client that requests ttl: the default for 0, else the nearest allowed one. A negative ttl is an error.
 	AllowedTTL(ttl time.Duration) (time.Duration, error)
 	AddSubscriber(s lease.Subscriber)
@@ -96,8 +118,16 @@ type Locks interface {
 	AwaitNotify(ctx context.Context, ticket string, wait time.Duration, clientKeepsAlive bool, onWait func(string)) (lock.Hold, error)
 	Leave(ctx context.Context, ticket string) (lock.ReleaseResult, error)
 	Release(ctx context.Context, r lock.Release) (lock.ReleaseResult, error)
-	// KeepAlive keeps the session alive, and returns its hold of the lock or its place in the queue.
-	KeepAlive(ctx context.Context, name string, session lease.ID, generation int64) (lock.Hold, error)
+	// WithdrawInBackground removes the waiter or hold of the request r.RequestID, whose client has gone. It does not block.
+	WithdrawInBackground(r lock.Release)
+	// AwaitSessions returns when clients have had the time d to attach their sessions. It returns false if ctx ends or the
+	// store closes first.
+	AwaitSessions(ctx context.Context, d time.Duration, sessions []lease.ID) bool
+	// KeepHoldAlive keeps the session alive, and returns its hold of the lock or its place in the queue. If token is not 0,
+	// it fails unless the hold or waiter with that token still exists.
+	KeepHoldAlive(ctx context.Context, name string, session lease.ID, generation int64, token lock.Token) (lock.Hold, error)
+	// EndedAmong returns those of the holds that have ended for certain. It does not block.
+	EndedAmong(holds []lock.HoldID) []lock.HoldID
 	// Downgrade changes a write lock to a read lock.
 	Downgrade(ctx context.Context, name string, session lease.ID, generation int64, token lock.Token) (lock.Hold, error)
 	// AcquireAll acquires several locks or none. The results of AcquireAll and ReleaseAll are sorted by
@@ -105,6 +135,8 @@ type Locks interface {
 	AcquireAll(ctx context.Context, names []string, r lock.Request, wait time.Duration) ([]lock.Hold, error)
 	ReleaseAll(ctx context.Context, names []string, r lock.Release) ([]lock.ReleaseResult, error)
 	Queue(ctx context.Context, name string, limit int, read lock.Read) (lock.Queue, error)
+	// QueueEntry is Queue for the one holder or waiter that has the token.
+	QueueEntry(ctx context.Context, name string, token lock.Token, read lock.Read) (lock.Queue, error)
 	// List returns up to limit locks, sorted by name. Their names begin with prefix and are greater than after.
 	List(ctx context.Context, prefix, after string, limit int, read lock.Read) (lock.Page, error)
 	// Longest returns up to limit locks with the longest waits, holds or queues. It leaves out the names for which
@@ -113,6 +145,9 @@ type Locks interface {
 	// QueuePosition returns the position of the ticket's waiter, as in a [lock.Contender], and the first holder. ok
 	// is false if the waiter is gone.
 	QueuePosition(ticket string) (position int, holder lock.Contender, ok bool)
+	// WatchQueue returns a function that reports whether the ticket's queue has changed since its last call, and true at
+	// first. Calls of the function must not overlap.
+	WatchQueue(ticket string) (changed func() bool)
 	// ExpectedWait estimates how long the ticket's waiter still has to wait. 0 means that there is no
 	// estimate.
 	ExpectedWait(ticket string) time.Duration
@@ -132,7 +167,7 @@ type Locks interface {
 	AcquirePermits(ctx context.Context, r lock.PermitRequest, wait time.Duration) (lock.Hold, error)
 	EnqueuePermits(ctx context.Context, r lock.PermitRequest) (lock.Hold, error)
 	ReleasePermits(ctx context.Context, r lock.Release) (lock.ReleaseResult, error)
-	// KeepPermitsAlive is KeepAlive for a semaphore. A session can have several holds of a semaphore: token
+	// KeepPermitsAlive is KeepHoldAlive for a semaphore. A session can have several holds of a semaphore: token
 	// selects one, and 0 the oldest.
 	KeepPermitsAlive(ctx context.Context, name string, session lease.ID, generation int64, token lock.Token) (lock.Hold, error)
 	// Semaphore returns a semaphore's holders and waiters. If token is not 0, it returns only the holder with

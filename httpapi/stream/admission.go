@@ -28,7 +28,7 @@ func (s *stream) admitLocked(j *job) error {
 	inProgress := len(s.inFlight) - s.waitCount - s.renewals
 	switch {
 	case handlers[kind].handle == nil, kind == wire.REST && s.server.cfg.REST == nil:
-		return service.ErrNotServed
+		return errUnknownKind
 	case s.draining:
 		return errShuttingDown
 	case s.gotHello == (kind == wire.Hello): // a second HELLO, or a request before the first

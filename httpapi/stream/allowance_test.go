@@ -16,7 +16,6 @@ func TestFullStreamHasAnAllowanceForWaitsThatWouldLoseTheirPlace(t *testing.T) {
 	m := membertest.StartOne(t)
 	var waiting atomic.Int64
 	_, url := serveConfig(t, m, func(cfg *stream.Config) {
-		cfg.Service.Barriers, cfg.Service.Elections = m.Barriers, m.Elections
 		cfg.Limits.MaxWaiting, cfg.Waiting = limit, stream.Slots{Count: &waiting, Limit: 2 * limit}
 	})
 	holder, held := dialWithSession(t, url)

@@ -3,9 +3,7 @@ package stream_test
 import (
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/httpapi/stream"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
-	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
 )
 
@@ -100,13 +98,4 @@ func TestDoubleBarrierOverAStream(t *testing.T) {
 	if a := p.mustFail(enter, wire.CodeBarrierClosed); a.Count != 2 || a.Total != 1 {
 		t.Errorf("ENTER without a wait: %+v", a)
 	}
-}
-
-func TestRequestsWithoutAServiceAreRejected(t *testing.T) {
-	t.Parallel()
-	m := membertest.StartOne(t)
-	_, url := serve(t, m, stream.Limits{})
-	p, _ := dialWithSession(t, url)
-	p.mustFail(wire.Frame{Kind: wire.AwaitBarrier, Name: "x"}, wire.CodeUnknownKind)
-	p.mustFail(wire.Frame{Kind: wire.GetValue, Name: "x"}, wire.CodeUnknownKind)
 }

@@ -10,7 +10,7 @@ import (
 // endedHolds returns those of a keepalive's holds that have ended for certain. If the member has reported such an
 // end, the report is already queued. A session that has ended is no longer attached, so its holds need the right to read.
 func (s *stream) endedHolds(holds []wire.HoldID) (ended []wire.HoldID) {
-	if s.server.keeper == nil || len(holds) == 0 {
+	if len(holds) == 0 {
 		return nil
 	}
 	own := make([]lock.HoldID, 0, len(holds))
@@ -19,7 +19,7 @@ func (s *stream) endedHolds(holds []wire.HoldID) (ended []wire.HoldID) {
 			own = append(own, lock.HoldID{Session: lease.ID(h.Session), Name: h.Name, Token: lock.Token(h.Token)})
 		}
 	}
-	for _, h := range s.server.keeper.EndedAmong(own) {
+	for _, h := range s.server.cfg.Service.Locks.EndedAmong(own) {
 		ended = append(ended, wire.HoldID{Session: uint64(h.Session), Name: h.Name, Token: int64(h.Token)})
 	}
 	return ended

@@ -4,13 +4,12 @@ import (
 	"errors"
 	"io"
 
-	"github.com/lockkeeper/lockkeeper/httpapi/service"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
 
 // receive starts the requests of one message. It closes a stream that sends a malformed message.
 func (s *stream) receive(batch []byte) {
-	defer service.Flush(s.server.cfg.Service) // all requests of the message share a batch
+	defer s.server.cfg.Service.Flush() // all requests of the message share a batch
 	d := wire.NewDecoder(batch)
 	for {
 		s.mu.Lock()

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/election"
-	"github.com/lockkeeper/lockkeeper/httpapi/service"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
@@ -19,9 +18,6 @@ const (
 
 func (s *stream) observe(j *job) error {
 	svc, f := s.server.cfg.Service, &j.request
-	if svc.Elections == nil {
-		return service.ErrNotServed
-	}
 	if err := svc.Limits.CheckName(f.Name); err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/httpapi/service"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/access"
 	"github.com/lockkeeper/lockkeeper/internal/store"
@@ -20,6 +19,7 @@ import (
 // Errors that this package detects.
 var (
 	errHelloOrder           = errors.New("HELLO must be the first request of a stream, and the only HELLO")
+	errUnknownKind          = errors.New("this member does not serve this kind of request")
 	errShuttingDown         = store.ErrClosed
 	errTooManyWaits         = errors.New("too many requests are waiting at this member: see --max-waiting; retry later")
 	errTooManyStreamWaits   = errors.New("too many requests are waiting on this stream: see --max-stream-waiting; retry later")
@@ -50,7 +50,7 @@ var streamErrors = []struct {
 	retry bool
 }{
 	{errHelloOrder, wire.CodeHelloRequired, false},
-	{service.ErrNotServed, wire.CodeUnknownKind, false},
+	{errUnknownKind, wire.CodeUnknownKind, false},
 	{errTooManyWaits, wire.CodeTooManyWaits, true},
 	{errTooManyStreamWaits, wire.CodeTooManyWaits, true},
 	{errTooManySubscriptions, wire.CodeTooManyStreams, false}, // despite its name, the code is also for subscriptions

@@ -21,7 +21,8 @@ import (
 
 var fakeService = &service.Service{
 	Services: service.Services{
-		Sessions: fakeSessions{}, Locks: fakeLocks{},
+		Sessions: fakeSessions{}, Locks: fakeLocks{}, Elections: fakeElections{}, Barriers: fakeBarriers{}, Values: fakeValues{},
+		Fences: struct{ service.Fences }{}, Names: struct{ service.Names }{},
 		Subscribe: func(string, *lock.EventID) (service.Subscription, error) { return fakeEvents{}, nil },
 	},
 	Limits: service.DefaultLimits, Log: slog.New(slog.DiscardHandler),
@@ -34,7 +35,7 @@ func (fakes) Open(_ context.Context, o lease.Options) (lease.KeepAliveResult, er
 	return lease.KeepAliveResult{Session: lease.Session{ID: 7, TTL: o.TTL, Owner: o.Owner}}, nil
 }
 
-func (fakes) Attach(_ context.Context, id lease.ID, member uint64, _ time.Duration) (lease.KeepAliveResult, error) {
+func (fakes) Attach(_ context.Context, id lease.ID, member uint64, _ time.Duration, _ znode.Origin) (lease.KeepAliveResult, error) {
 	return lease.KeepAliveResult{Session: lease.Session{ID: id, Owner: znode.Owner{Member: member, Generation: 1}}}, nil
 }
 
@@ -153,6 +154,14 @@ func (fakes) AcquireAll(_ context.Context, names []string, _ lock.Request, _ tim
 func (fakes) ReleaseAll(_ context.Context, names []string, _ lock.Release) ([]lock.ReleaseResult, error) {
 	return make([]lock.ReleaseResult, len(names)), nil
 }
+
+func (fakes) QueueEntry(_ context.Context, name string, _ lock.Token, _ lock.Read) (lock.Queue, error) {
+	return lock.Queue{Name: name}, nil
+}
+
+func (fakes) EndedAmong(holds []lock.HoldID) []lock.HoldID                  { return holds }
+func (fakes) AwaitSessions(context.Context, time.Duration, []lease.ID) bool { return false }
+func (fakes) WatchQueue(string) func() bool                                 { return func() bool { return true } }
 
 func (fakeEvents) Close() {}
 

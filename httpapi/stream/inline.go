@@ -1,7 +1,6 @@
 package stream
 
 import (
-	"context"
 	"errors"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/service"
@@ -21,21 +20,21 @@ type inlineHandler struct {
 }
 
 var inlineHandlers = [wire.MaxRequest + 1]*inlineHandler{
-	wire.Acquire: inline(service.BeginAcquire, fillHold),
-	wire.Enqueue: inline(service.BeginEnqueue, fillPlace),
-	wire.Release: inline(service.BeginRelease, fillRelease),
+	wire.Acquire: inline((*service.Service).BeginAcquire, fillHold),
+	wire.Enqueue: inline((*service.Service).BeginEnqueue, fillPlace),
+	wire.Release: inline((*service.Service).BeginRelease, fillRelease),
 }
 
 var errUnfinished = errors.New("the request needs a worker") // clients never get this error
 
 // inline is call for an operation with two halves.
-func inline[T any](begin func(context.Context, *service.Service, *service.Request) (acquire.Begun[T], error), fill func(*job, T)) *inlineHandler {
+func inline[T any](begin service.Operation[acquire.Begun[T]], fill func(*job, T)) *inlineHandler {
 	return &inlineHandler{
 		begin: func(s *stream, j *job) error {
 			if err := errors.Join(s.checkRole(j), s.readRequest(j)); err != nil {
 				return err
 			}
-			begun, err := begin(s.noWait, s.server.cfg.Service, &j.in)
+			begun, err := begin(s.server.cfg.Service, s.noWait, &j.in)
 			if err == nil {
 				j.begun = begun
 			}

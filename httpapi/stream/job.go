@@ -31,7 +31,7 @@ type job struct {
 	waiting          bool        // the request counts as waiting, not as in progress
 	ticket           string      // of the request's place in the queue
 	lockName         string      // the lock that the request waits for now, if the request names several
-	queueChanged     func() bool // see lock.Locker.WatchQueue; nil: not known
+	queueChanged     func() bool // see lock.Locker.WatchQueue; nil until the first snapshot of the wait
 	reportedPosition int         // the last queue position sent to the client; -1: none yet
 	rest             *RESTWriter // nil unless the request is of kind REST, and has been passed to Config.REST
 

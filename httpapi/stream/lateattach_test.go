@@ -61,7 +61,7 @@ func TestStreamMissesNoEndOrMoveOfASession(t *testing.T) {
 	}
 	// If one of these fails, the request succeeds, which fails the test.
 	end := func(id lease.ID) { _, _ = m.Sessions.Close(ctx, id, anyConnection) }
-	move := func(id lease.ID) { _, _ = m.Sessions.Attach(ctx, id, 1, 0) }
+	move := func(id lease.ID) { _, _ = m.Sessions.Attach(ctx, id, 1, 0, znode.Origin{}) }
 	open := wire.Frame{Kind: wire.Open, TTLMS: lease.MaxTTL.Milliseconds()}
 
 	t.Run("an end before the stream has the session", func(t *testing.T) {

@@ -28,7 +28,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m, quorumtest.IgnoreEtcd()...) }
 
-// serve starts a Server on a real member, without barriers, data and elections. It returns the URL to dial.
+// serve starts a Server on a real member. It returns the URL to dial.
 func serve(tb testing.TB, m *membertest.Member, limits stream.Limits) (*stream.Server, string) {
 	tb.Helper()
 	return serveWithLimits(tb, m, limits, service.DefaultLimits)
@@ -44,8 +44,11 @@ func serveConfig(tb testing.TB, m *membertest.Member, change func(*stream.Config
 	tb.Helper()
 	cfg := stream.Config{
 		Service: &service.Service{
-			Services: service.Services{Sessions: m.Sessions, Locks: m.Locks, Subscribe: service.Subscriber(m.Locks.Subscribe)},
-			Limits:   service.DefaultLimits, Log: slog.New(slog.DiscardHandler),
+			Services: service.Services{
+				Sessions: m.Sessions, Locks: m.Locks, Fences: m.Locks, Names: m.Locks, Barriers: m.Barriers, Values: m.Data,
+				Elections: m.Elections, Subscribe: service.Subscriber(m.Locks.Subscribe),
+			},
+			Limits: service.DefaultLimits, Log: slog.New(slog.DiscardHandler),
 		},
 		Member: m.Quorum.ID(), Hello: func() stream.Hello { return stream.Hello{Member: m.Name()} },
 		Revision: m.Store.Revision, ErrorCode: errorCode,
@@ -58,21 +61,11 @@ func serveConfig(tb testing.TB, m *membertest.Member, change func(*stream.Config
 	return srv, listen(tb, srv)
 }
 
-// serveWithData starts a Server that also has barriers and data.
+// serveWithData starts a Server that also has codes for the errors of barriers and data.
 func serveWithData(tb testing.TB) string {
 	tb.Helper()
-	m := membertest.StartOne(tb)
-	srv, err := stream.New(stream.Config{
-		Service: &service.Service{
-			Services: service.Services{Sessions: m.Sessions, Locks: m.Locks, Barriers: m.Barriers, Values: m.Data},
-			Limits:   service.DefaultLimits, Log: slog.New(slog.DiscardHandler),
-		},
-		Member: m.Quorum.ID(), Revision: m.Store.Revision, ErrorCode: errorCodeWithData,
-	})
-	if err != nil {
-		tb.Fatal(err)
-	}
-	return listen(tb, srv)
+	_, url := serveConfig(tb, membertest.StartOne(tb), func(cfg *stream.Config) { cfg.ErrorCode = errorCodeWithData })
+	return url
 }
 
 func listen(tb testing.TB, srv *stream.Server) string {

@@ -13,7 +13,6 @@ func TestObserverWithoutASessionLeavesAMemberThatCannotTell(t *testing.T) {
 	t.Parallel()
 	m := membertest.Start(t, 3, func(c *membertest.Config) { c.Election.StaleAfter = time.Second })[0]
 	_, url := serveConfig(t, m, func(c *stream.Config) {
-		c.Service.Elections = m.Elections
 		c.Hello = func() stream.Hello { return stream.Hello{Endpoints: []string{"a", "b", "c"}} }
 	})
 	holder, _ := dialWithSession(t, url)

@@ -110,9 +110,6 @@ func (s *stream) sendHandOverRequestLocked(r *election.HandOverRequest) {
 // because its previous stream may not have delivered that. It sends at most PageLimit frames. For a further election,
 // the client gets ASKED only when the leader or the candidate changes.
 func (s *stream) sendHandOverRequests(session lease.ID) {
-	if s.server.cfg.Service.Elections == nil {
-		return
-	}
 	requests := s.server.cfg.Service.Elections.HandOverRequests(session, s.server.limits.PageLimit)
 	s.mu.Lock()
 	defer s.mu.Unlock()

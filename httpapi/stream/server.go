@@ -51,9 +51,6 @@ var (
 
 // A Config configures a [Server]. Service, Revision and ErrorCode are required.
 type Config struct {
-	// Service.Locks is a [*lock.Locker], or a wrapper that embeds one. With any other type, New logs a warning: keepalives
-	// then confirm no holds, and the waiters of dead clients stay. A wrapper that changes the names of locks must also
-	// change them in EndedAmong and WithdrawInBackground.
 	Service *service.Service
 
 	// REST serves the REST requests that streams carry. Its writer is a [*RESTWriter], and the request's context has the
@@ -93,23 +90,12 @@ type Hello struct {
 	Endpoints []string // HTTP addresses of all members
 }
 
-// A holdKeeper has the methods of [lock.Locker] that a Server needs beyond [service.Locks], which cannot gain methods.
-type holdKeeper interface {
-	EndedAmong(holds []lock.HoldID) []lock.HoldID
-	AwaitSessions(ctx context.Context, d time.Duration, sessions []lease.ID) bool
-	WithdrawInBackground(r lock.Release)
-	WatchQueue(ticket string) (changed func() bool)
-}
-
-var _ holdKeeper = (*lock.Locker)(nil)
-
 // A Server serves streams. It is safe for concurrent use. Close stops it.
 type Server struct {
 	cfg     Config
 	limits  Limits
 	log     *slog.Logger
 	metrics *metrics
-	keeper  holdKeeper // cfg.Service.Locks; nil if it lacks the methods
 
 	numStreams atomic.Int64 // len(streams), for callers that hold a stream's mutex
 
@@ -124,9 +110,9 @@ type Server struct {
 }
 
 // New returns a Server and subscribes it to the sessions, locks and elections of cfg. It starts no goroutine.
-// It fails if [Limits.Validate] does or if the metrics cannot be registered.
+// It fails if a service is missing, if [Limits.Validate] fails, or if the metrics cannot be registered.
 func New(cfg Config) (*Server, error) {
-	if err := cfg.Limits.Validate(); err != nil {
+	if err := errors.Join(cfg.Service.Validate(), cfg.Limits.Validate()); err != nil {
 		return nil, err
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
@@ -141,15 +127,10 @@ func New(cfg Config) (*Server, error) {
 	if srv.metrics, err = newMetrics(srv); err != nil {
 		return nil, err
 	}
-	if srv.keeper, _ = cfg.Service.Locks.(holdKeeper); srv.keeper == nil {
-		srv.log.Warn("streams confirm no holds and remove no dead waiters; embed *lock.Locker in the type of Service.Locks")
-	}
 	srv.running, srv.stop = context.WithCancel(context.Background())
 	cfg.Service.Sessions.AddSubscriber(srv)
 	cfg.Service.Locks.AddSubscriber(srv)
-	if cfg.Service.Elections != nil {
-		cfg.Service.Elections.AddSubscriber(srv)
-	}
+	cfg.Service.Elections.AddSubscriber(srv)
 	return srv, nil
 }
 

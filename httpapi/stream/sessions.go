@@ -73,10 +73,10 @@ func (s *stream) attachSession(j *job) error {
 		return err
 	}
 	defer release()
-	if err := service.AuthorizeSession(j, s.server.cfg.Service, lease.ID(f.Session)); err != nil {
+	if err := s.server.cfg.Service.AuthorizeSession(j, lease.ID(f.Session)); err != nil {
 		return err
 	}
-	t, err := service.AttachSession(j, s.server.cfg.Service, lease.ID(f.Session), s.server.cfg.Member, millis(f.TTLMS), s.origin())
+	t, err := s.server.cfg.Service.Sessions.Attach(j, lease.ID(f.Session), s.server.cfg.Member, millis(f.TTLMS), s.origin())
 	if err != nil {
 		return err
 	}
@@ -171,7 +171,8 @@ func (s *stream) closeDetachedSession(j *job) error {
 	if f.Session == 0 || f.Session >= 1<<63 {
 		return service.BadInput("session", "is not the id of a session", "send the session from the answer to OPEN")
 	}
-	if err := service.AuthorizeSession(j, s.server.cfg.Service, lease.ID(f.Session)); err != nil { // check first, because the request to close also counts as a keepalive
+	// Check first, because the request to close also counts as a keepalive.
+	if err := s.server.cfg.Service.AuthorizeSession(j, lease.ID(f.Session)); err != nil {
 		return err
 	}
 	revision, err := s.server.cfg.Service.Sessions.Close(j, lease.ID(f.Session), owner)

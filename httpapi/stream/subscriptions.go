@@ -37,7 +37,7 @@ func (s *stream) subscribe(j *job) error {
 		return errTooManySubscriptions
 	}
 	revision := s.server.cfg.Revision() // read first, so that no later event is missed
-	source, err := service.Events(j, s.server.cfg.Service, f.Name, after)
+	source, err := s.server.cfg.Service.Events(j, f.Name, after)
 	if err != nil {
 		return err
 	}

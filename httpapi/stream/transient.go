@@ -53,7 +53,7 @@ func (s *stream) resumeTransientLocked(f *wire.Frame) {
 // that were attached to it. The waiters of a member that is stopping keep their places.
 func (s *stream) withdrawTransient(sessions map[lease.ID]streamSession) {
 	srv, waits := s.server, s.paused
-	if srv.keeper == nil || len(waits) == 0 {
+	if len(waits) == 0 {
 		return
 	}
 	srv.serving.Go(func() {
@@ -61,14 +61,14 @@ func (s *stream) withdrawTransient(sessions map[lease.ID]streamSession) {
 		for _, w := range waits {
 			waiting = append(waiting, w.session)
 		}
-		if !srv.keeper.AwaitSessions(srv.running, acquire.ReconnectGrace, waiting) {
+		if !srv.cfg.Service.Locks.AwaitSessions(srv.running, acquire.ReconnectGrace, waiting) {
 			return
 		}
 		for requestID, w := range waits {
 			r := lock.Release{Name: w.name, Session: w.session, RequestID: requestID, Generation: sessions[w.session].generation}
 			srv.mu.Lock() // after Drain, the locker may be closing
 			if r.Generation != 0 && !srv.draining {
-				srv.keeper.WithdrawInBackground(r)
+				srv.cfg.Service.Locks.WithdrawInBackground(r)
 			}
 			srv.mu.Unlock()
 		}

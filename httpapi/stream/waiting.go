@@ -53,13 +53,13 @@ type waitSnapshot struct {
 	id           uint64
 	ticket       string
 	lockName     string      // the lock that is waited for, if the request names several; else empty
-	queueChanged func() bool // nil: not known
+	queueChanged func() bool // see lock.Locker.WatchQueue
 }
 
 // snapshotWaitLocked returns the wait of j. Most waits end before the first call, and so need no watch of their queue.
 func (s *stream) snapshotWaitLocked(j *job) waitSnapshot {
-	if s.server.keeper != nil && j.queueChanged == nil {
-		j.queueChanged = s.server.keeper.WatchQueue(j.ticket)
+	if j.queueChanged == nil {
+		j.queueChanged = s.server.cfg.Service.Locks.WatchQueue(j.ticket)
 	}
 	return waitSnapshot{j, j.request.ID, j.ticket, j.lockName, j.queueChanged}
 }
@@ -79,7 +79,7 @@ func (s *stream) reportPositions(waits []waitSnapshot) {
 
 // reportPosition sends the client the position of a wait if the client does not know it yet.
 func (s *stream) reportPosition(w waitSnapshot) (changed bool) {
-	if w.queueChanged != nil && !w.queueChanged() {
+	if !w.queueChanged() {
 		return false
 	}
 	position, holder, ok := s.server.cfg.Service.Locks.QueuePosition(w.ticket)

@@ -2,19 +2,15 @@ package stream_test
 
 import (
 	"context"
-	"log/slog"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/httpapi/service"
 	"github.com/lockkeeper/lockkeeper/httpapi/stream"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
-	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
 )
 
 // impatientLocks wraps a Locker, and gives clients no time to come back.
@@ -27,20 +23,7 @@ func (l impatientLocks) AwaitSessions(ctx context.Context, _ time.Duration, sess
 func TestWrappedLocksConfirmHoldsAndRemoveDeadWaiters(t *testing.T) {
 	t.Parallel()
 	m := membertest.StartOne(t)
-	start := func(locks service.Locks) (url string, warned bool) {
-		var log quorumtest.LogBuffer
-		_, url = serveConfig(t, m, func(cfg *stream.Config) {
-			cfg.Service.Locks, cfg.Logger = locks, slog.New(slog.NewTextHandler(&log, nil))
-		})
-		return url, strings.Contains(log.String(), "embed *lock.Locker")
-	}
-	if _, warned := start(struct{ service.Locks }{m.Locks}); !warned {
-		t.Error("no warning about a wrapper that has only the methods of service.Locks")
-	}
-	url, warned := start(impatientLocks{m.Locks})
-	if warned {
-		t.Error("a warning about a wrapper that embeds the Locker")
-	}
+	_, url := serveConfig(t, m, func(cfg *stream.Config) { cfg.Service.Locks = impatientLocks{m.Locks} })
 	q := queueBehind(t, url, url, wire.Frame{Kind: wire.Enqueue, Name: "a", Transient: true})
 	q.waiter.close()
 	eventually(t, func() bool { return q.total() == 1 })

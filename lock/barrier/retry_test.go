@@ -54,13 +54,13 @@ func TestEnterWithdrawsAfterTheSessionHasMoved(t *testing.T) {
 	m := membertest.StartOne(t)
 	ctx := patient(t)
 	id := session(t, m)
-	attached, err := m.Sessions.Attach(ctx, id, 1, 0)
+	attached, err := m.Sessions.Attach(ctx, id, 1, 0, znode.Origin{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	waits, done := enter(t, m, barrier.Entry{Name: "b", Count: 2, Session: id, Generation: attached.Session.Owner.Generation}, forever)
 	membertest.Receive(t, "the wait of Enter", waits)
-	if _, err := m.Sessions.Attach(ctx, id, 1, 0); err != nil {
+	if _, err := m.Sessions.Attach(ctx, id, 1, 0, znode.Origin{}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := m.Barriers.Enter(ctx, barrier.Entry{Name: "b", Count: 2, ID: "last", TTL: time.Hour}, 0); err != nil {
