@@ -53,7 +53,7 @@ type waitSnapshot struct {
 	id           uint64
 	ticket       string
 	lockName     string      // the lock that is waited for, if the request names several; else empty
-	queueChanged func() bool // see lock.Locker.WatchQueue
+	queueChanged func() bool // see lock.Locker.WatchQueue; nil in the first report of a wait
 }
 
 // snapshotWaitLocked returns the wait of j. Most waits end before the first call, and so need no watch of their queue.
@@ -71,7 +71,7 @@ const maxReportsPerTick = 256
 // reportPositions reports changed positions. The waits come from a map, so each tick begins with others.
 func (s *stream) reportPositions(waits []waitSnapshot) {
 	for sent := 0; len(waits) > 0 && sent < maxReportsPerTick; waits = waits[1:] {
-		if s.reportPosition(waits[0]) {
+		if w := waits[0]; w.queueChanged() && s.reportPosition(w) {
 			sent++
 		}
 	}
@@ -79,9 +79,6 @@ func (s *stream) reportPositions(waits []waitSnapshot) {
 
 // reportPosition sends the client the position of a wait if the client does not know it yet.
 func (s *stream) reportPosition(w waitSnapshot) (changed bool) {
-	if !w.queueChanged() {
-		return false
-	}
 	position, holder, ok := s.server.cfg.Service.Locks.QueuePosition(w.ticket)
 	if !ok || position == 0 || !s.positionChanged(w, position) { // 0: the waiter holds the lock
 		return false
