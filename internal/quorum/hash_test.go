@@ -253,12 +253,12 @@ func TestMemberNamesAPeerThatIsTooOldToCompare(t *testing.T) {
 	var log quorumtest.LogBuffer
 	configs := quorumtest.Configs(t, 2)
 	configs[0].AdvertiseClientURL, configs[1].Logger = old.URL, slog.New(slog.NewTextHandler(&log, nil))
-	m := quorumtest.StartAll(t, configs...)[1]
-	quorumtest.WaitLeader(t, m)
-	put(t, m, "a", "1")
-	closeMembers(t, m)
+	members := quorumtest.StartAll(t, configs...)
+	quorumtest.WaitLeader(t, members...)
+	put(t, members[1], "a", "1")
+	closeMembers(t, members[1])
 
-	m = quorumtest.Start(t, configs[1])
+	m := quorumtest.Start(t, configs[1])
 	quorumtest.Eventually(t, "the member logs why it waits", func() bool { return strings.Contains(log.String(), "compare the data") })
 	if name := m.OldPeer(); name != configs[0].Name || strings.Contains(log.String(), "member remove") {
 		t.Errorf("OldPeer = %q; want %q, and no advice to remove this member:\n%s", name, configs[0].Name, log.String())
