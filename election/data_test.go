@@ -65,7 +65,7 @@ func TestZooKeeperDataIsNotReadAsState(t *testing.T) {
 	if _, err := m.Locks.Release(patient(t), lock.Release{Name: "e", Session: leader, Token: term.Token}); err != nil {
 		t.Fatal(err)
 	}
-	if h, err := m.Locks.KeepAlive(patient(t), "e", zk, 0); err != nil || h.Count != 1 {
+	if h, err := m.Locks.KeepAlive(patient(t), "e", zk, 0, 0); err != nil || h.Count != 1 {
 		t.Errorf("keepalive = %+v, %v; want the count 1", h, err)
 	}
 	const value = `{"value":"w"}`

@@ -128,9 +128,11 @@ func TestBothAPIsDoTheSame(t *testing.T) {
 			}
 		})
 	}
-	for svc, i := reflect.TypeFor[*service.Service](), 0; i < svc.NumMethod(); i++ {
-		if name := svc.Method(i).Name; !tested[name] {
-			t.Errorf("add the operation %s to the contract", name)
+	for m := range reflect.TypeFor[*service.Service]().Methods() {
+		// An operation takes a Request. A method Begin… is only the first half of an operation.
+		isOperation := m.Type.NumIn() == 3 && m.Type.In(2) == reflect.TypeFor[*service.Request]() && !strings.HasPrefix(m.Name, "Begin")
+		if isOperation && !tested[m.Name] {
+			t.Errorf("add the operation %s to the contract", m.Name)
 		}
 	}
 }

@@ -166,7 +166,7 @@ func (f *fakeLocks) Release(ctx context.Context, r lock.Release) (lock.ReleaseRe
 	return lock.ReleaseResult{Name: r.Name, Token: 9, Revision: 102, Repeated: true}, f.fail
 }
 
-func (f *fakeLocks) KeepHoldAlive(_ context.Context, name string, _ lease.ID, _ int64, _ lock.Token) (lock.Hold, error) {
+func (f *fakeLocks) KeepAlive(_ context.Context, name string, _ lease.ID, _ int64, _ lock.Token) (lock.Hold, error) {
 	f.name = name
 	return hold9, f.fail
 }
@@ -386,7 +386,7 @@ func (f *fakeLocks) ReleasePermits(ctx context.Context, r lock.Release) (lock.Re
 
 func (f *fakeLocks) KeepPermitsAlive(ctx context.Context, name string, session lease.ID, generation int64, token lock.Token) (lock.Hold, error) {
 	f.releaseRequest.Token = token
-	return f.KeepHoldAlive(ctx, name, session, generation, token)
+	return f.KeepAlive(ctx, name, session, generation, token)
 }
 
 func (f *fakeLocks) Semaphore(_ context.Context, name string, _ lock.Token, _ int, consistency lock.Read) (lock.Semaphore, error) {

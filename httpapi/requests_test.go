@@ -25,7 +25,10 @@ func TestEveryRoute(t *testing.T) {
 		{"open session with defaults", "POST", "/v1/sessions", "", 200, "100", `"deadline":"2026-03-04T12:00:00.0000005Z"`},
 		{"open session", "POST", "/v1/sessions", `{"ttl":"30s","labels":{"host":"a1"},"request_id":"r1"}`, 200, "100", `"generation":3,"member":"0000000000000abc"`},
 		{"open session by query", "POST", "/v1/sessions?ttl=30s&request_id=r1", "", 200, "100", `"ttl":"15s"`},
-		{"list sessions", "GET", "/v1/sessions", "", 200, "100", `"one_shot":true}],"next":"0000000000000008"`},
+		{
+			"list sessions", "GET", "/v1/sessions", "", 200, "100",
+			`"one_shot":true,"keepalive_age_ms":1000,"expires_in_ms":14000}],"next":"0000000000000008"`,
+		},
 		{"list sessions after another", "GET", "/v1/sessions?after=" + id + "&limit=2&consistency=linearizable&min_revision=5", "", 200, "100", `"sessions":[`},
 		{"get session", "GET", "/v1/sessions/" + id, "", 200, "100", `"labels":{"host":"a1"}`},
 		{"close session", "DELETE", "/v1/sessions/" + id, "", 200, "100", `"state":"closed"`},

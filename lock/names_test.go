@@ -151,7 +151,7 @@ func TestExistingNamesLikeContendersWork(t *testing.T) {
 			if q := queue(t, m, name); len(q.Contenders) != 1 || q.Contenders[0].Token != h.Token {
 				t.Errorf("queue of %s: %+v", name, q)
 			}
-			if kept, err := m.Locks.KeepAlive(ctx, name, id, 0); err != nil || kept.State != lock.Held {
+			if kept, err := m.Locks.KeepAlive(ctx, name, id, 0, 0); err != nil || kept.State != lock.Held {
 				t.Errorf("keepalive of %s: %+v, %v", name, kept, err)
 			}
 		}

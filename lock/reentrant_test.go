@@ -167,7 +167,7 @@ func TestTicketOfAReentrantHoldReleasesOneAcquire(t *testing.T) {
 		counts []int // after each Leave
 	}{
 		{"KeepAlive", func(name string, s lease.ID) (lock.Hold, error) {
-			return m.Locks.KeepAlive(patient(t), name, s, 0)
+			return m.Locks.KeepAlive(patient(t), name, s, 0, 0)
 		}, []int{2, 2, 2}},
 		{"Downgrade", func(name string, s lease.ID) (lock.Hold, error) {
 			return m.Locks.Downgrade(patient(t), name, s, 0, 0)
@@ -179,7 +179,7 @@ func TestTicketOfAReentrantHoldReleasesOneAcquire(t *testing.T) {
 			return m.Locks.Downgrade(patient(t), name, s, 0, 0)
 		}, []int{2, 2, 2}},
 		{"earlier version", func(name string, s lease.ID) (lock.Hold, error) {
-			h, err := m.Locks.KeepAlive(patient(t), name, s, 0)
+			h, err := m.Locks.KeepAlive(patient(t), name, s, 0, 0)
 			h.Ticket = strings.Join(strings.Split(h.Ticket, ".")[:3], ".")
 			return h, err
 		}, []int{2, 1, 0}},
@@ -215,7 +215,7 @@ func TestOldTicketDoesNotFindTheNextReentrantHold(t *testing.T) {
 	s := session(t, m)
 	request := lock.Request{Name: "t", Session: s, Owner: "me", Reentrant: true}
 	first := acquire(t, m, request)
-	kept, err := m.Locks.KeepAlive(patient(t), "t", s, 0)
+	kept, err := m.Locks.KeepAlive(patient(t), "t", s, 0, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

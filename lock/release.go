@@ -149,13 +149,10 @@ func (l *Locker) ProtocolOf(name string, session lease.ID) (p znode.Protocol) {
 // oldest waiter. The ticket of a reentrant hold is that of its last acquire. generation is that of a [Request].
 // The error is ErrNotHeld if the session neither holds nor waits, a [*HoldLostError] if it lost the hold, and a
 // [*lease.LostError] if the session has ended. Other errors are as for Release.
-func (l *Locker) KeepAlive(ctx context.Context, name string, session lease.ID, generation int64) (Hold, error) {
-	return l.keepAlive(ctx, attempt.Lock, name, session, generation, 0)
-}
-
-// KeepHoldAlive is [Locker.KeepAlive] for the hold or waiter with the token. It fails if that one has ended, even if the
+//
+// A token other than 0 selects the hold or waiter with that token. KeepAlive fails if that one has ended, even if the
 // session has the lock again. A waiter's token from before a hand-over counts as in [Locker.CurrentToken].
-func (l *Locker) KeepHoldAlive(ctx context.Context, name string, session lease.ID, generation int64, token Token) (Hold, error) {
+func (l *Locker) KeepAlive(ctx context.Context, name string, session lease.ID, generation int64, token Token) (Hold, error) {
 	return l.keepAlive(ctx, attempt.Lock, name, session, generation, token)
 }
 

@@ -49,7 +49,7 @@ func TestRelease(t *testing.T) {
 				}
 			}
 		}
-		_, err := a.Locks.KeepAlive(patient(t), "r", s, 0)
+		_, err := a.Locks.KeepAlive(patient(t), "r", s, 0, 0)
 		is(t, "keepalive after the release", err, lock.ErrNotHeld)
 	})
 	t.Run("a one-shot session ends with its hold", func(t *testing.T) {
@@ -80,7 +80,7 @@ func TestRelease(t *testing.T) {
 		}
 		_, err = a.Locks.Release(patient(t), lock.Release{Name: "f", Session: s, Token: h.Token})
 		wantHoldLost(t, err, h.Token, "forced", "maintenance")
-		_, err = a.Locks.KeepAlive(patient(t), "f", s, 0)
+		_, err = a.Locks.KeepAlive(patient(t), "f", s, 0, 0)
 		wantHoldLost(t, err, h.Token, "forced", "maintenance")
 		_, err = a.Locks.Await(patient(t), h.Ticket, 0)
 		wantHoldLost(t, err, h.Token, "forced", "maintenance")
@@ -123,7 +123,7 @@ func TestRelease(t *testing.T) {
 		if err != nil || out.Code != znode.OK {
 			t.Fatal(out.Code, err)
 		}
-		_, err = a.Locks.KeepAlive(patient(t), "d", s, 0)
+		_, err = a.Locks.KeepAlive(patient(t), "d", s, 0, 0)
 		wantHoldLost(t, err, h.Token, "deleted", "")
 	})
 	t.Run("the session expires", func(t *testing.T) {
@@ -134,13 +134,13 @@ func TestRelease(t *testing.T) {
 		}
 		_, err = b.Locks.Release(patient(t), lock.Release{Name: "e", Session: h.Session, Token: h.Token})
 		wantHoldLost(t, err, h.Token, "expired", "")
-		_, err = b.Locks.KeepAlive(patient(t), "e", h.Session, 0)
+		_, err = b.Locks.KeepAlive(patient(t), "e", h.Session, 0, 0)
 		is(t, "keepalive", err, lease.ErrLost)
 	})
 	t.Run("a keepalive extends the deadline", func(t *testing.T) {
 		s := session(t, a)
 		h := acquire(t, a, lock.Request{Name: "k", Session: s})
-		k, err := b.Locks.KeepAlive(patient(t), "k", s, 0)
+		k, err := b.Locks.KeepAlive(patient(t), "k", s, 0, 0)
 		if err != nil || k.Token != h.Token || k.State != lock.Held || !k.Deadline.After(h.Deadline) {
 			t.Errorf("KeepAlive = %+v, %v", k, err)
 		}

@@ -84,7 +84,7 @@ func (s *Service) KeepAlive(ctx context.Context, r *Request) (lock.Hold, error) 
 	if err := requireSession(r); err != nil {
 		return lock.Hold{}, err
 	}
-	return s.Locks.KeepHoldAlive(ctx, r.Name, r.Session, r.Generation, r.Token)
+	return s.Locks.KeepAlive(ctx, r.Name, r.Session, r.Generation, r.Token)
 }
 
 // Downgrade changes a hold from mode write to mode read.

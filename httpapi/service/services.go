@@ -123,9 +123,9 @@ type Locks interface {
 	// AwaitSessions returns when clients have had the time d to attach their sessions. It returns false if ctx ends or the
 	// store closes first.
 	AwaitSessions(ctx context.Context, d time.Duration, sessions []lease.ID) bool
-	// KeepHoldAlive keeps the session alive, and returns its hold of the lock or its place in the queue. If token is not 0,
+	// KeepAlive keeps the session alive, and returns its hold of the lock or its place in the queue. If token is not 0,
 	// it fails unless the hold or waiter with that token still exists.
-	KeepHoldAlive(ctx context.Context, name string, session lease.ID, generation int64, token lock.Token) (lock.Hold, error)
+	KeepAlive(ctx context.Context, name string, session lease.ID, generation int64, token lock.Token) (lock.Hold, error)
 	// EndedAmong returns those of the holds that have ended for certain. It does not block.
 	EndedAmong(holds []lock.HoldID) []lock.HoldID
 	// Downgrade changes a write lock to a read lock.
@@ -167,7 +167,7 @@ type Locks interface {
 	AcquirePermits(ctx context.Context, r lock.PermitRequest, wait time.Duration) (lock.Hold, error)
 	EnqueuePermits(ctx context.Context, r lock.PermitRequest) (lock.Hold, error)
 	ReleasePermits(ctx context.Context, r lock.Release) (lock.ReleaseResult, error)
-	// KeepPermitsAlive is KeepHoldAlive for a semaphore. A session can have several holds of a semaphore: token
+	// KeepPermitsAlive is KeepAlive for a semaphore. A session can have several holds of a semaphore: token
 	// selects one, and 0 the oldest.
 	KeepPermitsAlive(ctx context.Context, name string, session lease.ID, generation int64, token lock.Token) (lock.Hold, error)
 	// Semaphore returns a semaphore's holders and waiters. If token is not 0, it returns only the holder with

@@ -49,7 +49,7 @@ func TestBarrierAboveALock(t *testing.T) {
 		if err := membertest.Receive(t, "the result of Wait", done); err != nil {
 			t.Error(err)
 		}
-		if kept, err := m.Locks.KeepAlive(ctx, name+"/x", h.Session, 0); err != nil || kept.State != lock.Held {
+		if kept, err := m.Locks.KeepAlive(ctx, name+"/x", h.Session, 0, 0); err != nil || kept.State != lock.Held {
 			t.Errorf("the lock below the barrier: %+v, %v", kept, err)
 		}
 	}
