@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/store/record"
+	"github.com/lockkeeper/lockkeeper/test/kit/buildtest"
 	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
 )
 
@@ -31,6 +32,29 @@ func testFixtureOpens(t *testing.T, f *fixture) {
 	t.Run("snapshot", func(t *testing.T) {
 		check(t, startAlone(t, restore(t, clustertest.Binary(t), filepath.Join(f.dir, snapshotFile))))
 	})
+}
+
+// TestRestoredDataIsRestoredAgain starts this version in a directory that the last release has restored, in storage format 1.
+// It then restores a snapshot of that member, whose log has deleted a key of the table.
+func TestRestoredDataIsRestoredAgain(t *testing.T) {
+	t.Parallel()
+	f := unpackFixture(t, "0.2.0", checkpointed)
+	c := startAlone(t, restore(t, buildtest.Release(t).Binary, filepath.Join(f.dir, snapshotFile)))
+	f.checkUnchanged(t, c)
+
+	zookeeper := dialZooKeeper(t, c)
+	if err := zookeeper.Delete("/stored/app/secret", -1); err != nil {
+		t.Fatal(err)
+	}
+	f.Stored.Znodes = readZnodes(t, zookeeper)
+	snapshot := filepath.Join(t.TempDir(), snapshotFile)
+	c.MustRun(t, "snapshot", "save", snapshot, "--timeout", "1m")
+	zookeeper.Close()
+	c.KillAll(t)
+
+	c = startAlone(t, restore(t, clustertest.Binary(t), snapshot))
+	f.checkUnchanged(t, c)
+	f.checkUsable(t, c)
 }
 
 // TestLaggingMemberCatchesUpInAnOlderFormat upgrades three stopped members. The third has loaded its data before it receives the
