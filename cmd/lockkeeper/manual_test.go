@@ -35,6 +35,7 @@ func readManual(t *testing.T) *manual.Manual {
 func namedTopics(t *testing.T, tree string) map[string]string {
 	t.Helper()
 	var (
+		// The tree of 0.11.0 has its tests in bench, internal/e2e and internal/testkit.
 		omitted = regexp.MustCompile(`^(docs|bench|scripts|internal/(e2e|testkit)|cmd/lockkeeper/internal/manual)/|^[^/]*\.md$|` +
 			`(^|/)(tests?|testdata)/|_test\.`)
 		file    = regexp.MustCompile(`(?:(?:/usr/share/doc/lockkeeper|\bdocs)/[\w/-]+|CHANGELOG)\.md(?:#[\w-]+)?`)
@@ -42,15 +43,15 @@ func namedTopics(t *testing.T, tree string) map[string]string {
 		name    = regexp.MustCompile(`(?:lockkeeper manual|- alert:) (\w[\w/#.-]*)`)
 		kind    = regexp.MustCompile(`\bKind += "(\w+)"`)
 	)
-	topics := map[string]string{}
+	topics, foundKinds := map[string]string{}, false
 	for _, source := range sourceFiles(t, tree) {
 		if omitted.MatchString(source) || tree != sourceTree && path.Ext(source) == ".md" {
 			continue // the links of a release's README lead to that release's pages
 		}
 		text := readSource(t, tree, source)
-		if path.Dir(source) == "notice" { // the log, doctor and top refer to the runbook by a notice's kind
+		if path.Base(path.Dir(source)) == "notice" { // the log, doctor and top refer to the runbook by a notice's kind
 			for _, m := range kind.FindAllStringSubmatch(text, -1) {
-				topics["runbook#"+m[1]] = source
+				topics["runbook#"+m[1]], foundKinds = source, true
 			}
 		}
 		if path.Dir(source) == openAPIDir {
@@ -77,6 +78,9 @@ func namedTopics(t *testing.T, tree string) map[string]string {
 	}
 	if tree != sourceTree {
 		delete(topics, "docs/upgrading-older.md") // only the help of 0.11.0 names it, and that binary has the page
+	}
+	if !foundKinds {
+		t.Errorf("%s has no package notice with the kinds of notices", tree)
 	}
 	if len(topics) < 20 {
 		t.Errorf("%s names only the topics %q", tree, topics)
