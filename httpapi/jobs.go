@@ -21,9 +21,9 @@ type lockWithJob struct {
 }
 
 // readLock is the operation of GET /v1/locks/{name}. The right to read a name covers the values below it.
-func readLock(s *service.Service, ctx context.Context, r *service.Request) (*lockWithJob, error) { //nolint:revive // the order of an service.Operation
+func readLock(s *service.Service, ctx context.Context, r *service.Request) (*lockWithJob, error) { //nolint:revive // the order of a service.Operation
 	queue, err := s.Queue(ctx, r)
-	if err != nil || s.Values == nil {
+	if err != nil {
 		return &lockWithJob{queue: queue}, err
 	}
 	// The first read has made this member's tree as fresh as the request demands.
