@@ -235,7 +235,8 @@ func (c *zapCore) writeMismatch(e zapcore.Entry, fields []zapcore.Field) error {
 		e.Caller.PC)
 	r.AddAttrs(slog.String("advice", "stop the member that has bootstrapped a new cluster by mistake, which may be this one; "+
 		"its log has 'bootstrapping a new cluster'"))
-	r.AddAttrs(slog.String("after-a-restore", "restore all members with the same file, --initial-cluster, --wait and --restored-before"))
+	r.AddAttrs(slog.String("after-a-restore",
+		"restore all members with the same version, file, --initial-cluster, --wait and --restored-before"))
 	for _, f := range fields {
 		switch f.Key {
 		case "local-member-cluster-id":

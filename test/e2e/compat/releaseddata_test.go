@@ -57,6 +57,30 @@ func TestRestoredDataIsRestoredAgain(t *testing.T) {
 	f.checkUsable(t, c)
 }
 
+// TestRestoresOfBothVersionsRejectEachOther restores two members with this version, and one with the last release, which writes
+// other bytes. The two must serve, and the third must not become a member of their cluster.
+func TestRestoresOfBothVersionsRejectEachOther(t *testing.T) {
+	t.Parallel()
+	f := unpackFixture(t, "0.2.0", checkpointed)
+	a, b := clustertest.NewMember(t, "a", longSessions...), clustertest.NewMember(t, "b", longSessions...)
+	other := clustertest.NewMember(t, "other", longSessions...)
+	c, founders := clustertest.NewCluster(a, b), fmt.Sprintf("a=%s,b=%s,other=%s", a.Peer, b.Peer, other.Peer)
+	current := clustertest.Binary(t)
+	for m, binary := range map[*clustertest.Member]string{a: current, b: current, other: buildtest.Release(t).Binary} {
+		result := c.RunBinary(t, binary, "snapshot", "restore", filepath.Join(f.dir, snapshotFile), "--wait=0",
+			"--name", m.Name, "--data-dir", m.DataDir, "--peer-listen", m.Peer, "--initial-cluster", founders)
+		if result.Code != 0 {
+			t.Fatalf("restore the member %q: %+v", m.Name, result)
+		}
+		m.Restart(t)
+	}
+	c.WaitReady(t, a, b)
+	f.checkUnchanged(t, c)
+	clustertest.Eventually(t, clustertest.WaitTimeout, "the third member's log names the version as a cause", func() bool {
+		return strings.Contains(other.Log(t), "the same version")
+	})
+}
+
 // TestLaggingMemberCatchesUpInAnOlderFormat upgrades three stopped members. The third has loaded its data before it receives the
 // batches that it has missed, which have the older storage format. It then serves as the leader, and after a restart.
 func TestLaggingMemberCatchesUpInAnOlderFormat(t *testing.T) {
