@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/client/pkg/v3/types"
@@ -63,9 +64,10 @@ func (l peerLink) callHash(ctx context.Context, want hashRange) (reply hashReply
 }
 
 // OldPeer returns the name of a member whose version is too old to confirm this member's data, or "" if the last comparison
-// has found none.
+// has found none, or that member was removed since.
 func (m *Member) OldPeer() string {
-	if name := m.oldPeer.Load(); name != nil {
+	name := m.oldPeer.Load()
+	if name != nil && slices.ContainsFunc(m.Members(), func(i MemberInfo) bool { return i.Name == *name }) {
 		return *name
 	}
 	return ""
