@@ -130,21 +130,6 @@ func (r *releasing) result() ReleaseResult {
 	return result
 }
 
-// ProtocolOf returns the protocol over which a session has asked for the lock or semaphore called name. It returns
-// [znode.UnknownProtocol] if this member's tree has no such holder or waiter.
-func (l *Locker) ProtocolOf(name string, session lease.ID) (p znode.Protocol) {
-	path := "/" + name
-	l.store.View(func(t *znode.Tree, _ int64) {
-		for _, dir := range []string{path, znode.SemaphoreLeases(path), znode.SemaphoreLocks(path)} {
-			for n := range t.OwnChildren(session, dir, "") {
-				p = znode.ParseProtocol(Describe(t, n).Protocol)
-				return
-			}
-		}
-	})
-	return p
-}
-
 // KeepAlive sends a keepalive for a session and returns the state of its hold of the lock, or else of its
 // oldest waiter. The ticket of a reentrant hold is that of its last acquire. generation is that of a [Request].
 // The error is ErrNotHeld if the session neither holds nor waits, a [*HoldLostError] if it lost the hold, and a

@@ -63,7 +63,7 @@ func (c *Client) handleEnqueuedLocked(k *call, answer *wire.Frame) {
 	k.place, k.waiter = answer.Ticket, k.waiterIn(answer)
 	if k.frame.Kind == wire.Acquire && k.frame.Deadlock == string(DeadlockRefuse) && c.mayBlockItselfLocked(k) {
 		// ENQUEUE has refused any cycle through other owners. A member refuses an owner that blocks itself only after a
-		// while, and only in an ACQUIRE. That costs a commit. From storage format 3 on, it keeps the place, too.
+		// while, and only in an ACQUIRE. That costs a commit, and keeps the place.
 		c.continueLocked(k, acquiring)
 		return
 	}
