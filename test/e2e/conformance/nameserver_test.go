@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
@@ -29,9 +30,16 @@ type nameServer struct {
 // never is a delay that outlasts each test.
 const never = time.Hour
 
-// newLoopback returns n consecutive loopback addresses that no other test is likely to use.
+// The networks 127.b.c.0 are used in turn, so that two tests of a process never share one. Each process begins at a random one.
+var (
+	firstNetwork = rand.N[uint32](1 << 16)
+	usedNetworks atomic.Uint32
+)
+
+// newLoopback returns n consecutive loopback addresses that no other test uses.
 func newLoopback(n int) (addresses []netip.Addr) {
-	b, c := byte(1+rand.N(254)), byte(rand.N(256))
+	network := firstNetwork + usedNetworks.Add(1)
+	b, c := byte(1+network/256%254), byte(network%256)
 	for i := range n {
 		addresses = append(addresses, netip.AddrFrom4([4]byte{127, b, c, byte(1 + i)}))
 	}
