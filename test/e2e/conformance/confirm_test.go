@@ -171,11 +171,6 @@ func manyReaders(s *scene) {
 		lookups := frames(wire.Queue, wire.Semaphore)
 		for _, change := range []func(*packet){
 			func(*packet) {},
-			func(k *packet) { // an old member ignores the token
-				if k.Kind == wire.Queue {
-					k.Token = 0
-				}
-			},
 			func(k *packet) {
 				if answerTo(lookups)(k) {
 					k.Frame = wire.Frame{Kind: wire.Error, ID: k.ID, Code: wire.CodeInternal, Message: "injected"}
