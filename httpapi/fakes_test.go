@@ -75,7 +75,9 @@ func (f *fakeSessions) Close(context.Context, lease.ID, znode.Owner) (int64, err
 
 func (f *fakeSessions) ForceClose(context.Context, lease.ID) (int64, error) { return 100, f.fail }
 
-func (f *fakeSessions) Attach(_ context.Context, id lease.ID, member uint64, _ time.Duration, _ znode.Origin) (lease.KeepAliveResult, error) {
+func (f *fakeSessions) Attach(
+	_ context.Context, id lease.ID, member uint64, _ time.Duration, _ znode.Origin,
+) (lease.KeepAliveResult, error) {
 	s := session7
 	s.ID, s.Owner = id, znode.Owner{Member: member, Generation: 4}
 	return lease.KeepAliveResult{Session: s, Deadline: noon, Revision: 100}, f.fail
