@@ -21,7 +21,9 @@ type lockWithJob struct {
 }
 
 // readLock is the operation of GET /v1/locks/{name}. The right to read a name covers the values below it.
-func readLock(s *service.Service, ctx context.Context, r *service.Request) (*lockWithJob, error) { //nolint:revive // the order of a service.Operation
+//
+//nolint:revive // the order of a service.Operation
+func readLock(s *service.Service, ctx context.Context, r *service.Request) (*lockWithJob, error) {
 	queue, err := s.Queue(ctx, r)
 	if err != nil {
 		return &lockWithJob{queue: queue}, err

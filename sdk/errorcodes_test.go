@@ -71,7 +71,8 @@ func serverCodes(t *testing.T) []string {
 // restCodes are the codes that only REST requests get. The SDK never receives them.
 var restCodes = []string{
 	"body_timeout", "unsupported_media_type", "cross_origin", "unknown_route", "upgrade_required", "method_not_allowed", "in_use",
-	"loses_quorum", "no_account", "learner_exists", "cannot_lead", "no_member", "member_exists", "learner_behind", "not_a_learner", "defrag_running", "snapshot_running",
+	"loses_quorum", "no_account", "learner_exists", "cannot_lead", "no_member", "member_exists",
+	"learner_behind", "not_a_learner", "defrag_running", "snapshot_running",
 }
 
 func TestEveryErrorCodeHasASentinel(t *testing.T) {

@@ -22,7 +22,8 @@ func (m *member) currentHealth() httpapi.Health {
 	s := m.store.Health()
 	h := httpapi.Health{
 		Stalled: s.Stalled, Quorum: s.Quorum, LeaderUnreachable: s.LeaderUnreachable, CaughtUp: s.CaughtUp,
-		Obstacle: s.Obstacle, StorageFull: s.StorageFull, SlowDisk: s.SlowDisk, Late: s.Late, Member: m.cfg.Name, Revision: s.Revision, Lag: s.Lag,
+		Obstacle: s.Obstacle, StorageFull: s.StorageFull, SlowDisk: s.SlowDisk, Late: s.Late,
+		Member: m.cfg.Name, Revision: s.Revision, Lag: s.Lag,
 	}
 	if h.Stalled { // the calls below could block
 		return h

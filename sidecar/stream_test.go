@@ -242,7 +242,9 @@ func TestEventsContinueAfterAShortStall(t *testing.T) {
 		}
 		return nil
 	}}.start(t, member)
-	app := startSidecar(t, withEndpoints(endpoint), func(c *Config) { c.TTL, c.Limits.RetryTimeout = 12*time.Second, 500*time.Millisecond }).appURL
+	app := startSidecar(t, withEndpoints(endpoint), func(c *Config) {
+		c.TTL, c.Limits.RetryTimeout = 12*time.Second, 500*time.Millisecond
+	}).appURL
 	openAppSession(t, app)
 	name := testName(t, "l")
 	events := openStream(t, app+"/v1/events?prefix="+name)

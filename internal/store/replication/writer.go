@@ -141,7 +141,8 @@ func NewWriter(c WriterConfig) *Writer {
 		self: c.Self, replica: c.Replica, tracker: c.Tracker, newIdentity: c.NewIdentity, wallClock: c.WallClock,
 		checkpointEvery: c.CheckpointEvery, checkpointAfter: checkpointLogBytes, checkpointOps: checkpointTxnOps,
 		checkpointBackoff: checkpointBackoff, enforceQuota: c.EnforceQuota, tokensAbove: c.TokensAbove, rules: c.Rules,
-		maxBytes: c.MaxBytes, accountShare: c.AccountShare, streams: map[StreamID]*stream{}, newestStream: map[uint64]StreamID{}, maxGrants: grantsPerBatch, maxEphemerals: ephemeralsPerBatch,
+		maxBytes: c.MaxBytes, accountShare: c.AccountShare, streams: map[StreamID]*stream{}, newestStream: map[uint64]StreamID{},
+		maxGrants: grantsPerBatch, maxEphemerals: ephemeralsPerBatch,
 	}
 }
 
