@@ -70,21 +70,23 @@ func buildClockBinary(t *testing.T) (path string, file *os.File) {
 // ruleVariable is the environment variable with the number of the rule that a member ignores.
 const ruleVariable = "ROBUSTNESS_RULE_OFF"
 
-// ruleSource is a file that is added to package rule.
+// ruleSource is a file that is added to package rule. It reads the variable at the first use, because clustertest also
+// runs "serve --help" without it.
 const ruleSource = `package rule
 
 import (
 	"os"
 	"strconv"
+	"sync"
 )
 
-var off = func() Rule {
+var off = sync.OnceValue(func() Rule {
 	n, err := strconv.ParseUint(os.Getenv("` + ruleVariable + `"), 10, 8)
 	if err != nil {
 		panic(err)
 	}
 	return Rule(n)
-}()
+})
 `
 
 // buildRuleBinary builds a lockkeeper binary that ignores the rule in ruleVariable.
@@ -93,7 +95,7 @@ func buildRuleBinary(t *testing.T) string {
 	source := filepath.Join(filepath.Dir(goEnv(t, "GOMOD")), "internal", "model", "rule")
 	const on = "func (s Set) On(r Rule) bool { return "
 	return buildVariant(t, map[string]string{
-		filepath.Join(source, "rule.go"): replaceOnce(t, filepath.Join(source, "rule.go"), on, on+"r != off && "),
+		filepath.Join(source, "rule.go"): replaceOnce(t, filepath.Join(source, "rule.go"), on, on+"r != off() && "),
 		filepath.Join(source, "off.go"):  ruleSource,
 	})
 }
