@@ -72,7 +72,7 @@ type lockRefBody struct {
 	Name  string     `json:"name"`
 	Token lock.Token `json:"token,omitempty"`
 	State lock.State `json:"state"`
-	Since string     `json:"since,omitempty"`
+	sinceFields
 }
 
 // optionalLockRef returns nil if ref names no lock.
@@ -80,5 +80,5 @@ func optionalLockRef(ref *lock.LockRef) *lockRefBody {
 	if ref.Name == "" {
 		return nil
 	}
-	return &lockRefBody{Name: ref.Name, Token: ref.Token, State: ref.State, Since: timeText(ref.Since)}
+	return &lockRefBody{Name: ref.Name, Token: ref.Token, State: ref.State, sinceFields: sinceFields{timeText(ref.Since), ref.SinceUnknown}}
 }

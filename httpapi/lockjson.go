@@ -21,9 +21,9 @@ type holdBody struct {
 	Owner    string            `json:"owner,omitempty"`
 	Reason   string            `json:"reason,omitempty"`
 	Metadata map[string]string `json:"metadata,omitempty"`
-	Since    string            `json:"since,omitempty"`
-	Mode     lock.Mode         `json:"mode,omitempty"`
-	Count    int               `json:"count,omitempty"` // only for a reentrant hold that needs several releases
+	sinceFields
+	Mode  lock.Mode `json:"mode,omitempty"`
+	Count int       `json:"count,omitempty"` // only for a reentrant hold that needs several releases
 	waitFields
 	OneShot  bool   `json:"one_shot,omitempty"` // the session closes with this hold
 	Repeated bool   `json:"repeated,omitempty"`
@@ -37,7 +37,7 @@ func (c *call) newHoldBody(h *lock.Hold) holdBody {
 		Name: h.Name, Session: sessionText(h.Session), Token: h.Token, State: h.State, Permits: h.Permits,
 		ttlFields: c.newTTLFields(h.TTL), deadlineFields: c.newDeadlineFields(h.Deadline),
 		Position: h.Position, Ticket: h.Ticket, Owner: h.Owner, Reason: h.Reason, Metadata: h.Metadata,
-		Since: timeText(h.Since), Mode: h.Mode, waitFields: newWaitFields(&h.Contender),
+		sinceFields: sinceFields{timeText(h.Since), h.SinceUnknown}, Mode: h.Mode, waitFields: newWaitFields(&h.Contender),
 		OneShot: h.OneShot, Repeated: h.Repeated, Revision: h.Revision,
 	}
 	if h.Count > 1 {
@@ -62,6 +62,12 @@ func newReleaseBody(r *lock.ReleaseResult) releaseBody {
 		body.State, body.Count = lock.Held, r.Count
 	}
 	return body
+}
+
+// A sinceFields has the start of a hold.
+type sinceFields struct {
+	Since        string `json:"since,omitempty"`
+	SinceUnknown bool   `json:"since_unknown,omitempty"` // the hold may have begun later
 }
 
 // A waitFields has a waiter's position in the queue, and its expected wait. It is empty for a holder.
@@ -123,8 +129,8 @@ type contenderBody struct {
 	Reason   string            `json:"reason,omitempty"`
 	Metadata map[string]string `json:"metadata,omitempty"`
 	protocolFields
-	Enqueued      string    `json:"enqueued,omitempty"`
-	Since         string    `json:"since,omitempty"`
+	Enqueued string `json:"enqueued,omitempty"`
+	sinceFields
 	Mode          lock.Mode `json:"mode,omitempty"`
 	DelayedUntil  string    `json:"rests_until,omitempty"`
 	Reservation   bool      `json:"reservation,omitempty"`
@@ -139,8 +145,8 @@ func newContenderBody(c *lock.Contender, ends reservationEnds) *contenderBody {
 	body := &contenderBody{
 		Token: c.Token, Session: sessionText(c.Session), State: c.State, Permits: c.Permits, Position: c.Position,
 		Owner: c.Owner, Reason: c.Reason, Metadata: c.Metadata, protocolFields: newProtocolFields(c.Protocol),
-		Enqueued: timeText(c.Enqueued), Since: timeText(c.Since), Mode: c.Mode, DelayedUntil: timeText(c.DelayedUntil),
-		Reservation: c.Reservation, Znode: c.Znode, waitFields: newWaitFields(c),
+		Enqueued: timeText(c.Enqueued), sinceFields: sinceFields{timeText(c.Since), c.SinceUnknown}, Mode: c.Mode,
+		DelayedUntil: timeText(c.DelayedUntil), Reservation: c.Reservation, Znode: c.Znode, waitFields: newWaitFields(c),
 	}
 	if c.Reservation {
 		body.ReservedUntil = timeText(ends[c.Session])

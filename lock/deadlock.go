@@ -38,6 +38,8 @@ type LockRef struct {
 	Token Token
 	State State
 	Since time.Time // start of the hold or the wait, by the clock of the quorum's leader
+
+	SinceUnknown bool // as in a [Contender]
 }
 
 // A BlockedActor is one actor in a chain or cycle of waits. The previous actor waits for this one, and this

@@ -156,7 +156,7 @@ func (a *BlockedActor) fill(ref *LockRef, p *contenderSnapshot) {
 	c := p.contender()
 	dir, _ := znode.Split(p.path)
 	a.Session, a.Owner, a.Protocol = c.Session, c.Owner, c.Protocol
-	*ref = LockRef{Name: lockName(dir), Token: c.Token, State: c.State, Since: c.Since}
+	*ref = LockRef{Name: lockName(dir), Token: c.Token, State: c.State, Since: c.Since, SinceUnknown: c.SinceUnknown}
 	if c.State == Waiting {
 		ref.Since = c.Enqueued
 	}

@@ -50,7 +50,11 @@ func (e *HeldError) Error() string {
 	if e.Holder.State == Delayed {
 		return fmt.Sprintf("lock %q is in its lock-delay until %s, because its holder's session has expired", e.Name, e.Holder.DelayedUntil.Format(time.RFC3339))
 	}
-	return fmt.Sprintf("lock %q is held by %s since %s", e.Name, e.Holder.DisplayName(), e.Holder.Since.Format(time.RFC3339))
+	text := fmt.Sprintf("lock %q is held by %s since %s", e.Name, e.Holder.DisplayName(), e.Holder.Since.Format(time.RFC3339))
+	if e.Holder.SinceUnknown {
+		return text + " or later"
+	}
+	return text
 }
 
 // Is reports whether target is [ErrHeld].

@@ -110,7 +110,7 @@ func (l *Locker) rank(t *znode.Tree, order Order, dir *znode.Node) (rank int64, 
 }
 
 // holdStart returns the time when the holder n got the lock, in Unix milliseconds. If that is not known, it returns the
-// time when n joined the queue.
+// time when n joined the queue, so it suits only ranks and estimates. A [Contender] marks that case.
 func (l *Locker) holdStart(n *znode.Node) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -58,7 +58,7 @@ func (l *Locker) heldErrorFromOutcome(name string, out *znode.Outcome) error {
 	r := out.Results[out.Failed]
 	e.Holder = Contender{
 		Token: Token(r.Stat.Czxid), Session: lease.ID(r.Stat.EphemeralOwner), State: Held,
-		Enqueued: fromMillis(r.Stat.Ctime), Since: fromMillis(r.Stat.Ctime), Znode: r.Path,
+		Enqueued: fromMillis(r.Stat.Ctime), Since: fromMillis(r.Stat.Ctime), SinceUnknown: true, Znode: r.Path,
 	}
 	l.store.View(func(t *znode.Tree, _ int64) {
 		dir, ok := t.Get("/" + name)

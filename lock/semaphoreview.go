@@ -13,6 +13,7 @@ import (
 func snapshotPermits(t *znode.Tree, n *znode.Node, position, permits int) contenderSnapshot {
 	p := snapshotContender(t, n, position)
 	p.permits = permits
+	p.sinceUnknown = p.isZooKeeper // such a client can create its permit, and then wait until that is within the limit
 	return p
 }
 

@@ -45,6 +45,7 @@ type Contender struct {
 	Permits  int       // number of a semaphore's permits that it holds or waits for; 0 for a lock
 	Mode     Mode
 
+	SinceUnknown bool      // this member has not seen the grant: Since is Enqueued, and the hold may have begun later
 	DelayedUntil time.Time // end of the lock-delay; zero unless State is Delayed
 	Reservation  bool      // it holds without a process that sends keepalives: its session has the label lifetime=reservation
 

@@ -63,7 +63,7 @@ type LockRef struct {
 	Name  string
 	Token Token
 	Holds bool      // false: it waits
-	Since time.Time // when it was granted or, as far as is known, when the wait began; by the service's clock
+	Since time.Time // when it was granted; when the wait began if it waits, or the grant's time is not known; by the service's clock
 }
 
 // A Link is one actor in a cycle or chain of waits. An actor is a session together with the owner that its

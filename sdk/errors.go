@@ -179,6 +179,9 @@ func describeHolder(holder *Contender) string {
 	if !holder.Since.IsZero() {
 		text += " since " + holder.Since.Format(time.RFC3339)
 	}
+	if holder.SinceUnknown {
+		text += " or later"
+	}
 	if holder.Reason != "" {
 		text += fmt.Sprintf(" (%s)", quoteControls(holder.Reason))
 	}

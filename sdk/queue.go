@@ -45,6 +45,7 @@ type Contender struct {
 	Znode    string    // path in the tree
 	Permits  int       // of a semaphore: how many it holds or requests; 0: the queue is a lock's
 
+	SinceUnknown bool          // the member does not know the time of the grant, as after its restart: Since may be too early
 	ExpectedWait time.Duration // estimated from the lock's recent holds; 0: not known, or it holds the lock
 	Value        string        // of a candidate in an election
 	Priority     int           // of a candidate in an election
@@ -100,8 +101,8 @@ func contenderFromWire(c *wire.Contender) Contender {
 		Token: Token(c.Token), Session: SessionID(c.Session), Holds: c.State == wire.Held, Position: int(c.Position),
 		Owner: c.Owner, Reason: c.Reason, Metadata: c.Metadata, Protocol: c.Door,
 		Enqueued: timeFromMillis(c.EnqueuedMS), Since: timeFromMillis(c.SinceMS), Znode: c.Znode, Permits: int(c.Permits),
-		ExpectedWait: time.Duration(c.ExpectedMS) * time.Millisecond,
-		Value:        c.Value, Priority: int(c.Priority),
+		SinceUnknown: c.SinceUnknown, ExpectedWait: time.Duration(c.ExpectedMS) * time.Millisecond,
+		Value: c.Value, Priority: int(c.Priority),
 	}
 }
 

@@ -20,6 +20,8 @@ type lockRef struct {
 	Name  string    `json:"name"`
 	State string    `json:"state"` // held; waiting, if the actor is only in the queue; or resting, during a lock-delay
 	Since time.Time `json:"since"` // when the hold or the wait began
+
+	SinceUnknown bool `json:"since_unknown"` // the hold may have begun after Since
 }
 
 // A blockedActor is one actor of a cycle or of a chain of blockers: a session, or one owner in that session. The
@@ -40,7 +42,7 @@ func (a *blockedActor) holdsText(now time.Time) string {
 	case a.Holds.State == "waiting":
 		return terminal.Printable(a.Holds.Name) + " (ahead in its queue)"
 	}
-	return fmt.Sprintf("%s (for %s)", terminal.Printable(a.Holds.Name), terminal.DurationText(now, a.Holds.Since))
+	return fmt.Sprintf("%s (for %s)", terminal.Printable(a.Holds.Name), terminal.HoldText(now, a.Holds.Since, a.Holds.SinceUnknown))
 }
 
 func (a *blockedActor) waitsText(now time.Time) string {

@@ -18,63 +18,6 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/model/job"
 )
 
-// A queueEntry is a holder or a waiter of a lock.
-type queueEntry struct {
-	Token    int64             `json:"token"`
-	Session  string            `json:"session"`
-	Position int               `json:"position"` // number of clients ahead; a semaphore's holders count as one; 0: holds the lock
-	Owner    string            `json:"owner"`
-	Reason   string            `json:"reason"`
-	Metadata map[string]string `json:"metadata"`
-	Protocol string            `json:"protocol"`
-	Door     string            `json:"door"`  // the same as Protocol; only for the output of 'lockkeeper release --json'
-	State    string            `json:"state"` // of a holder: held, or resting during a lock-delay
-	Enqueued time.Time         `json:"enqueued"`
-	Since    time.Time         `json:"since"`   // when the lock was granted; zero while waiting
-	Permits  int               `json:"permits"` // semaphores only
-
-	Expected    string `json:"expected_wait"` // estimate such as "1m2s"; empty: unknown
-	Participant string `json:"id,omitempty"`  // double barriers only
-
-	Reservation   bool      `json:"reservation,omitempty"`   // holders only
-	ReservedUntil time.Time `json:"reserved_until,omitzero"` // zero: not known
-
-	client *sessionView // a holder's session; nil: not read
-}
-
-func (e *queueEntry) who() string { return whoText(e.Owner, e.Session) }
-
-// holderText is who for a holder in a list. It marks a reservation.
-func (e *queueEntry) holderText(now time.Time) string {
-	switch {
-	case !e.Reservation:
-		return e.who()
-	case e.ReservedUntil.IsZero():
-		return e.who() + " (reservation)"
-	}
-	return e.who() + " (reservation, ends in " + millisText(max(0, e.ReservedUntil.Sub(now).Milliseconds())) + ")"
-}
-
-// reservationText returns the end of the holder's reservation.
-func (e *queueEntry) reservationText() string {
-	end := "its TTL ends"
-	if !e.ReservedUntil.IsZero() {
-		end = e.ReservedUntil.Format(time.RFC3339)
-	}
-	return "until " + end + ", unless it is renewed or released"
-}
-
-// whoText returns the owner or, without one, the session. The holder has no session during a lock-delay.
-func whoText(owner, session string) string {
-	switch {
-	case owner != "":
-		return terminal.Printable(owner)
-	case session != "":
-		return "session " + session
-	}
-	return "no session"
-}
-
 // A lockView is the response of GET /v1/locks/{name}.
 type lockView struct {
 	Name    string       `json:"name"`
@@ -93,7 +36,7 @@ type lockView struct {
 func (l *lockView) row(now time.Time) string {
 	cells := []string{terminal.Printable(l.Name), "-", "-", "-", fmt.Sprint(l.Waiting), "-"}
 	if h := l.Holder; h != nil {
-		cells[1], cells[2], cells[3], cells[5] = h.holderText(now), terminal.Ago(now, h.Since), fmt.Sprint(h.Token), terminal.Printable(h.Reason)
+		cells[1], cells[2], cells[3], cells[5] = h.holderText(now), h.heldForCell(now), fmt.Sprint(h.Token), terminal.Printable(h.Reason)
 	}
 	return strings.Join(cells, "\t")
 }
@@ -202,7 +145,7 @@ func printLock(w io.Writer, l *lockView, now time.Time) error {
 		if h.Reservation {
 			fmt.Fprintf(table, "reservation:\t%s\n", h.reservationText())
 		}
-		fmt.Fprintf(table, "since:\t%s (%s)\n", h.Since.Format(time.RFC3339), terminal.Ago(now, h.Since))
+		h.printSince(table, now)
 		fmt.Fprintf(table, "session:\t%s\n", terminal.Printable(h.Session))
 		fmt.Fprintf(table, "token:\t%d\n", h.Token)
 		fmt.Fprintf(table, "reason:\t%s\n", terminal.Printable(h.Reason))
@@ -222,7 +165,7 @@ func printLock(w io.Writer, l *lockView, now time.Time) error {
 			h := &others[i]
 			address, keepAlive := h.clientCells()
 			fmt.Fprintf(table, "also held by:\t%s (for %s)\ttoken %d\tsession %s\taddress %s\tlast keepalive %s\n",
-				h.who(), terminal.DurationText(now, h.Since), h.Token, terminal.Printable(h.Session), address, keepAlive)
+				h.who(), h.heldFor(now), h.Token, terminal.Printable(h.Session), address, keepAlive)
 		}
 		terminal.PrintOmitted(table, l.Total-l.Waiting-len(l.Holders))
 		printWhyUnknown(table, others)
@@ -294,7 +237,7 @@ func printSemaphore(w io.Writer, s *semaphoreView, now time.Time) error {
 		for i := range s.Holders {
 			h := &s.Holders[i]
 			address, keepAlive := h.clientCells()
-			fmt.Fprintf(table, "%d\t%s\t%s\t%d\t%s\t%s\t%s\t%s\t%s\n", h.Permits, h.who(), terminal.Ago(now, h.Since), h.Token, terminal.Printable(h.Protocol), terminal.Printable(h.Session), address, keepAlive, terminal.Printable(h.Reason))
+			fmt.Fprintf(table, "%d\t%s\t%s\t%d\t%s\t%s\t%s\t%s\t%s\n", h.Permits, h.who(), h.heldForCell(now), h.Token, terminal.Printable(h.Protocol), terminal.Printable(h.Session), address, keepAlive, terminal.Printable(h.Reason))
 		}
 		terminal.PrintOmitted(table, s.Holding-len(s.Holders))
 		printWhyUnknown(table, s.Holders)

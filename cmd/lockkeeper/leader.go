@@ -89,7 +89,7 @@ func printElection(w io.Writer, e *electionView, now time.Time) error {
 		fmt.Fprintf(table, "leader:\t%s\n", l.who())
 		fmt.Fprintf(table, "value:\t%s\n", terminal.Printable(l.Value))
 		fmt.Fprintf(table, "priority:\t%d\n", l.Priority)
-		fmt.Fprintf(table, "since:\t%s (%s)\n", l.Since.Format(time.RFC3339), terminal.Ago(now, l.Since))
+		l.printSince(table, now)
 		fmt.Fprintf(table, "session:\t%s\n", terminal.Printable(l.Session))
 		fmt.Fprintf(table, "token:\t%d\n", l.Token)
 		fmt.Fprintf(table, "reason:\t%s\n", terminal.Printable(l.Reason))

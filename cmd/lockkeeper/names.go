@@ -43,11 +43,11 @@ func (u *nameUse) summary(now time.Time) string {
 	case u.Holder != nil && u.State == "resting":
 		return fmt.Sprintf("lock-delay after %s, %d waiting", u.Holder.who(), u.Waiting)
 	case u.Holder != nil:
-		return fmt.Sprintf("held by %s for %s, %d waiting", u.Holder.holderText(now), terminal.DurationText(now, u.Holder.Since), u.Waiting)
+		return fmt.Sprintf("held by %s for %s, %d waiting", u.Holder.holderText(now), u.Holder.heldFor(now), u.Waiting)
 	case len(u.Candidates) > 0 && u.Candidates[0].State == "resting":
 		return fmt.Sprintf("lock-delay after %s, %d waiting", u.Candidates[0].who(), u.Total-1)
 	case u.Leader != nil:
-		text := fmt.Sprintf("led by %s for %s, %d waiting", u.Leader.who(), terminal.DurationText(now, u.Leader.Since), u.Total-1)
+		text := fmt.Sprintf("led by %s for %s, %d waiting", u.Leader.who(), u.Leader.heldFor(now), u.Total-1)
 		if u.Leader.Owner != "" && u.Leader.Value != "" {
 			text += ", value " + terminal.Printable(u.Leader.Value)
 		}

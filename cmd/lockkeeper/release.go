@@ -229,5 +229,5 @@ func (d *releaseResult) text(semaphore bool, now time.Time) string {
 	case d.From.Since.IsZero():
 		return fmt.Sprintf("%s: queue place taken from %s, who waited for %s (token %d)", subject, d.From.who(), terminal.DurationText(now, d.From.Enqueued), d.Token)
 	}
-	return fmt.Sprintf("%s taken from %s, who held %s for %s (token %d)", subject, d.From.who(), pronoun, terminal.DurationText(now, d.From.Since), d.Token)
+	return fmt.Sprintf("%s taken from %s, who held %s for %s (token %d)", subject, d.From.who(), pronoun, d.From.heldFor(now), d.Token)
 }

@@ -124,7 +124,7 @@ func (o *overview) waitTable() terminal.TitledTable {
 			terminal.Ago(o.time, l.FirstWaiter.Enqueued), terminal.Printable(l.Name), l.FirstWaiter.who(), fmt.Sprint(l.Waiting), "-", "-", "-",
 		}
 		if h := l.Holder; h != nil {
-			cells[4], cells[5], cells[6] = h.holderText(o.time), terminal.Ago(o.time, h.Since), terminal.Printable(h.Reason)
+			cells[4], cells[5], cells[6] = h.holderText(o.time), h.heldForCell(o.time), terminal.Printable(h.Reason)
 		}
 		waits = append(waits, wait{l.FirstWaiter.Enqueued, cells})
 	}
@@ -141,7 +141,7 @@ func (o *overview) holdTable() terminal.TitledTable {
 		l := &o.holds.Locks[i]
 		if h := l.Holder; h != nil {
 			s.Rows = append(s.Rows, terminal.Row{Cells: []string{
-				terminal.Ago(o.time, h.Since), terminal.Printable(l.Name), h.holderText(o.time),
+				h.heldForCell(o.time), terminal.Printable(l.Name), h.holderText(o.time),
 				fmt.Sprint(l.Waiting), terminal.Printable(h.Reason),
 			}})
 		}

@@ -107,7 +107,7 @@ func wireContender(c *lock.Contender) wire.Contender {
 		Token: int64(c.Token), Session: uint64(c.Session), State: wireState(c.State), Position: int64(c.Position),
 		Owner: c.Owner, Reason: c.Reason, Metadata: c.Metadata, Door: c.Protocol,
 		EnqueuedMS: unixMillis(c.Enqueued), SinceMS: unixMillis(c.Since), Znode: c.Znode, Permits: int64(c.Permits),
-		Mode: string(c.Mode), RestsUntilMS: unixMillis(c.DelayedUntil),
+		Mode: string(c.Mode), RestsUntilMS: unixMillis(c.DelayedUntil), SinceUnknown: c.SinceUnknown,
 		Ahead: int64(c.Position), ExpectedMS: c.ExpectedWait.Milliseconds(),
 	}
 }

@@ -353,6 +353,7 @@ type Contender struct {
 	Znode        string
 	Mode         string
 	RestsUntilMS int64  // state RESTS: the end of the lock-delay
+	SinceUnknown bool   // the member does not know the time of the grant: since_ms is enqueued_ms, and may be too early
 	Ahead        int64  // how many are ahead in the queue; 0: it holds
 	ExpectedMS   int64  // estimated from the lock's recent holds; 0: not known, or it holds
 	Permits      int64  // of a semaphore; 0: it is a lock's contender
@@ -375,6 +376,7 @@ func (m *Contender) append(b []byte, number int) []byte {
 	b = appendText(b, 11, m.Znode)
 	b = appendText(b, 12, m.Mode)
 	b = appendVarint(b, 13, uint64(m.RestsUntilMS))
+	b = appendBool(b, 14, m.SinceUnknown)
 	b = appendVarint(b, 20, uint64(m.Ahead))
 	b = appendVarint(b, 21, uint64(m.ExpectedMS))
 	b = appendVarint(b, 22, uint64(m.Permits))
@@ -411,6 +413,8 @@ func (m *Contender) decodeField(tag int, v uint64, data []byte) (err error) {
 		m.Mode, err = decodeText(data)
 	case 13<<3 | typeVarint:
 		m.RestsUntilMS = int64(v)
+	case 14<<3 | typeVarint:
+		m.SinceUnknown = v != 0
 	case 20<<3 | typeVarint:
 		m.Ahead = int64(v)
 	case 21<<3 | typeVarint:

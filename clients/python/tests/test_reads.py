@@ -1,11 +1,12 @@
 """holders, leader and observe, as far as the conformance suite cannot see them."""
 
 import asyncio
+import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from support import PATIENCE, eventually
+from support import PATIENCE, Member, eventually
 
 import lockkeeper
 from lockkeeper import Error, Leadership, Unavailable
@@ -70,3 +71,15 @@ def test_a_rejected_name(client):
         with pytest.raises(Error) as caught:
             call("/a")
         assert caught.value.code == "bad_request"
+
+
+def test_a_restarted_member_marks_a_grant_whose_time_it_does_not_know(program):
+    with tempfile.TemporaryDirectory() as directory:  # short enough for a unix socket
+        with Member(program, directory) as member:
+            for name in ("waited", "waited", "first"):
+                member.rest("POST", f"locks/{name}/enqueue?ttl=30m")
+            member.force_release("waited")
+            member.process.terminate()  # after SIGKILL, it may apply the grant again
+            member.process.wait()
+        with Member(program, directory) as member, lockkeeper.Client(member.url) as client:
+            assert [client.holders(name)[0].since_unknown for name in ("waited", "first")] == [True, False]

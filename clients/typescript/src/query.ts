@@ -22,8 +22,8 @@ export function describeLeader(contender: Contender): Leader {
   return { ...describeHolder(contender), value: contender.value ?? "" };
 }
 
-function describeHolder({ token = 0, owner = "", reason = "", sinceMs = 0 }: Contender): HolderInfo {
-  return { token, owner, reason, since: new Date(sinceMs) };
+function describeHolder({ token = 0, owner = "", reason = "", sinceMs = 0, sinceUnknown }: Contender): HolderInfo {
+  return { token, owner, reason, since: new Date(sinceMs), ...(sinceUnknown ? { sinceUnknown: true } : {}) };
 }
 
 async function listHolders(client: Client, name: string, request: Frame): Promise<Contender[]> {

@@ -58,6 +58,7 @@ const contenderFields = {
   owner: [5, "text"],
   reason: [6, "text"],
   sinceMs: [10, "int"],
+  sinceUnknown: [14, "int"], // a bool: 1 is true
   value: [60, "text"],
 } as const;
 const holdFields = { session: [1, "id"], name: [2, "text"], token: [3, "int"] } as const;

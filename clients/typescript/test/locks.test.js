@@ -522,3 +522,17 @@ test("waits at a limit share one warning", async (t) => {
   await hold.release();
   assert.equal(warnings.filter((message) => message.includes("too_many_waits")).length, 1);
 });
+
+test("a restarted member marks a grant whose time it does not know", async (t) => {
+  const own = await startMember();
+  const locks = newClient(t, own);
+  t.after(() => own.stop());
+  for (const name of ["waited", "waited", "first"]) {
+    await fetch(`http://${own.address}/v1/locks/${name}/enqueue?ttl=30m`, { method: "POST" });
+  }
+  await own.forceRelease("waited");
+  await own.stop("SIGTERM"); // after SIGKILL, it may apply the grant again
+  await own.start();
+  assert.equal((await locks.holders("waited"))[0].sinceUnknown, true);
+  assert.equal((await locks.holders("first"))[0].sinceUnknown, undefined);
+});

@@ -74,8 +74,8 @@ export async function startMember(...flags) {
       const [ready] = await Promise.race([once(child.stdout, "data"), once(child, "close")]);
       assert.match(`${ready}`, /http=/, log);
     },
-    async stop() {
-      if (child.kill("SIGKILL")) await once(child, "exit");
+    async stop(signal = "SIGKILL") {
+      if (child.kill(signal)) await once(child, "exit");
     },
     /** Runs a subcommand as the administrator, and returns its output. */
     command: async (...args) =>

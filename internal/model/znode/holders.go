@@ -28,6 +28,10 @@ func (n *Node) holds(c *Node) bool {
 // IsWaiting reports whether the znode is a queue entry that does not hold the lock.
 func (n *Node) IsWaiting() bool { return n.inQueue && n.parent != nil && !n.parent.holds(n) }
 
+// NeverWaited reports whether the tree shows that this holder got the lock when it joined the queue: it is the first
+// entry that its directory has ever had, or no sibling has come or gone since. Otherwise it may have waited.
+func (n *Node) NeverWaited() bool { return n.seq == 0 || n.parent != nil && n.parent.pzxid == n.czxid }
+
 // WouldHold reports whether c, which has left the queue, would hold the lock if it were still there.
 func (n *Node) WouldHold(c *Node) bool {
 	ahead := n.QueueHead()

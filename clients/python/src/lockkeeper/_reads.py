@@ -29,6 +29,8 @@ class Holder:
     """When it got the lock, by the cluster's clock, in UTC."""
     value: str = ""
     """The value that a leader publishes."""
+    since_unknown: bool = False
+    """The member does not know the time of the grant, so `since` is when it joined the queue."""
 
 
 @dataclass(frozen=True)
@@ -45,7 +47,7 @@ _UNKNOWN = Leadership("unknown")
 
 def _holder(entry: Frame) -> Holder:
     since = datetime.fromtimestamp(entry.since_ms / 1000, UTC)
-    return Holder(entry.token, entry.owner, entry.reason, since, entry.value)
+    return Holder(entry.token, entry.owner, entry.reason, since, entry.value, entry.since_unknown)
 
 
 class _Reader:

@@ -105,6 +105,7 @@ SCHEMA: dict[str, dict[str, tuple[int, str]]] = {
         "owner": (5, "string"),
         "reason": (6, "string"),
         "since_ms": (10, "int64"),
+        "since_unknown": (14, "bool"),
         "value": (60, "string"),
     },
     "HoldID": {"session": (1, "fixed64"), "name": (2, "string"), "token": (3, "int64")},
@@ -142,6 +143,7 @@ class Frame(_Message):
     state: int = 0
     revision: int = 0
     since_ms: int = 0
+    since_unknown: bool = False
     contenders: Sequence["Frame"] = ()
     total: int = 0
     cause: str = ""

@@ -105,7 +105,7 @@ func heldByText(c sdk.Contender, now time.Time) string {
 	}
 	text := "held by " + terminal.Printable(c.Who())
 	if !c.Since.IsZero() {
-		text += " for " + terminal.DurationText(now, c.Since)
+		text += " for " + terminal.HoldText(now, c.Since, c.SinceUnknown)
 	}
 	if c.Reason != "" {
 		text += " (" + terminal.Printable(c.Reason) + ")"

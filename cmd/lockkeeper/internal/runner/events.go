@@ -29,6 +29,8 @@ type runEvent struct {
 	Deadline time.Time `json:"deadline,omitzero"`  // when the lock counts as lost unless it is renewed
 	ExitCode *int      `json:"exit_code,omitempty"`
 
+	SinceUnknown bool `json:"since_unknown,omitempty"` // Holder may have got the lock after Since
+
 	NotBefore time.Time `json:"not_before,omitzero"` // when a skipped job may start again
 }
 
@@ -81,7 +83,7 @@ func (e *eventLog) waiting(w sdk.Wait) {
 
 // holderEvent adds the holder of the lock to an event.
 func holderEvent(holder sdk.Contender, event runEvent) runEvent {
-	event.Since, event.Reason = holder.Since, holder.Reason
+	event.Since, event.SinceUnknown, event.Reason = holder.Since, holder.SinceUnknown, holder.Reason
 	if holder.Owner != "" || holder.Session != 0 {
 		event.Holder = holder.Who()
 	}

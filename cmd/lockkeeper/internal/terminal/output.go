@@ -102,3 +102,11 @@ func DurationText(now, since time.Time) string {
 	}
 	return Ago(now, since)
 }
+
+// HoldText is [DurationText] for a hold. If its start is unknown, since is the time when the holder joined the queue.
+func HoldText(now, since time.Time, unknown bool) string {
+	if unknown {
+		return "at most " + DurationText(now, since)
+	}
+	return DurationText(now, since)
+}
