@@ -174,6 +174,9 @@ func (m *Manager) change(
 		if err := validate(a); err != nil {
 			return nil, err
 		}
+		if err := rejectPatterns(a, old); err != nil {
+			return nil, err
+		}
 		data, err := json.Marshal(a)
 		if err != nil {
 			return nil, err
@@ -264,7 +267,20 @@ func validate(a *znode.Account) error {
 	}
 	for _, name := range a.Names {
 		if problem := znode.PathProblem("/" + name); name != AllNames && (name == "" || problem != "") {
-			return &FieldError{"names", fmt.Sprintf("%.80q %s", name, problem), "write names as in orders or orders/42; each covers all names below it"}
+			return &FieldError{"names", fmt.Sprintf("%.80q %s", name, problem), namesAdvice}
+		}
+	}
+	return nil
+}
+
+const namesAdvice = "write names as in orders or orders/42; each covers all names below it"
+
+// rejectPatterns returns an error if the account gets a name such as orders/*, which would cover no name but itself. The
+// names that old has already stay valid, so that such an account can still get a new secret. old may be nil.
+func rejectPatterns(a, old *znode.Account) error {
+	for _, name := range a.Names {
+		if name != AllNames && strings.Contains(name+"/", "*/") && (old == nil || !slices.Contains(old.Names, name)) {
+			return &FieldError{"names", fmt.Sprintf("%.80q has a *, which means all names only if it stands alone", name), namesAdvice}
 		}
 	}
 	return nil
