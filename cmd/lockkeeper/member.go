@@ -187,7 +187,11 @@ func (l *membership) print(w io.Writer) error {
 	if err := printMembers(w, l.Members, ""); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(w, "\n%d voters, quorum %d\n", l.Voters, l.Quorum)
+	noun := "voters"
+	if l.Voters == 1 {
+		noun = "voter"
+	}
+	_, err := fmt.Fprintf(w, "\n%d %s, quorum %d\n", l.Voters, noun, l.Quorum)
 	return err
 }
 

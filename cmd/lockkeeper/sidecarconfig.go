@@ -60,10 +60,12 @@ func (c *sidecarConfig) bind(fs *pflag.FlagSet) {
 	fs.Var((*settings.Mode)(&c.SocketMode), "socket-mode", "`permissions` of a unix socket")
 	fs.StringVar(&c.StatusListen, "status-listen", c.StatusListen, "`address` that serves only probes and metrics, or off; other machines may reach it")
 	fs.BoolVar(&c.InsecureListen, "insecure-listen", false, "allow other machines to reach --listen; any client that connects can then act as the application")
-	fs.DurationVar(&c.TTL, "ttl", c.TTL, ttlUsage)
+	fs.DurationVar(&c.TTL, "ttl", c.TTL, ttlUsage+"; outside gate mode, --grace adds to it")
 	fs.DurationVar(&c.TTLMax, "ttl-max", 0, ttlMaxUsage)
 	fs.DurationVar(&c.gate.Grace, "grace", 0, "time that a step may take: a lock stays held for this long after the application is gone, "+
-		"after max_hold, and after a loss in an outage; 0 turns that off (default: a third of --ttl, at most 5s). In gate mode: "+graceUsage)
+		"after max_hold, and after a loss in an outage; 0 turns that off. In gate mode: time between SIGTERM and SIGKILL; "+
+		"up to 5s, also the time that the lock stays held after COMMAND was interrupted "+
+		"(default: a third of --ttl, or in gate mode with --ttl-max a sixth of it; at most 5s)")
 	fs.StringVar(&c.Owner, "owner", "", ownerUsage)
 	fs.StringToStringVar(&c.Labels, "labels", nil, "labels of the session as `key=value,…`")
 
@@ -185,7 +187,10 @@ func (c *sidecarConfig) load(fs *pflag.FlagSet, environ []string) error {
 	}
 	if err := c.Validate(); err != nil {
 		if input, ok := errors.AsType[*sidecar.InputError](err); ok {
-			return settingError(fs, input)
+			err = settingError(fs, input)
+		}
+		if c.file != "" && len(c.fileKeys) == 0 {
+			return fmt.Errorf("%s has no settings, because it is empty or has only comments: %w", c.file, err)
 		}
 		return err
 	}

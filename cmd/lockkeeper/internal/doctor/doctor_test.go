@@ -148,7 +148,7 @@ func TestDoctorDoesNotCountALearnerAsAVoter(t *testing.T) {
 			got = append(got, f.Member+" "+f.Level+": "+f.Text)
 		}
 	}
-	want := []string{"a ok: reaches all 1 voters; 0 may fail", "a note: is a learner: it catches up and has no vote yet"}
+	want := []string{"a ok: reaches the only voter, which must not fail", "a note: is a learner: it catches up and has no vote yet"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("findings about a learner and a voter (-want +got):\n%s", diff)
 	}
