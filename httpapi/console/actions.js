@@ -1,9 +1,9 @@
 // Buttons and dialogs for requests that change something.
 import { useLayoutEffect, useRef, useState } from './vendor/hooks.js'
-import { ApiError, forceClose, get, pathOf, request, shared } from './api.js'
+import { ApiError, forceClose, get, may, pathOf, request, shared } from './api.js'
 import { Client } from './liveness.js'
 import { html, nameOf, Problem } from './parts.js'
-import { canChange, may, service } from './service.js'
+import { canChange, service } from './service.js'
 
 /**
  * A button for an action. It is absent if the account may not use it, and disabled while the member cannot change
@@ -19,19 +19,28 @@ export function Action({ needs = 'operator', off, kind, label, onClick, children
 }
 
 /** The result of the last action, below the header. */
-const outcome = shared('')
-export const forgetOutcome = () => outcome.set('')
-export const Outcome = () => html`<div role="status" class="outcome">${outcome.use() && html`<p>✓ <bdi>${outcome.use()}</bdi></p>`}</div>`
+const outcome = shared(/** @type {object | undefined} */ (undefined))
+export const forgetOutcome = () => outcome.set(undefined)
+export const Outcome = () => html`<div role="status" class="outcome">${outcome.use()}</div>`
+
+/** The attributes of a field that needs more than spaces. */
+export const requiredText = { required: true, pattern: '.*\\S.*', title: 'Type more than spaces.', maxlength: 250, autocomplete: 'off' }
+
+/** The failure of an action. inDoubt means that this attempt or an earlier one may have taken effect. */
+const Failure = ({ error, inDoubt }) => html`<${Problem} error=${error} />
+  ${inDoubt && html`<p class="stale">! ${error.uncertain ? 'The request' : 'An earlier attempt'} may have taken effect.</p>`}`
 
 /**
  * A dialog that asks before an action. submit sends the request, and returns a sentence that describes its result. Escape
- * closes the dialog, and the browser returns the focus to the button that opened it. live means that its content changes while
- * it is open. That content must come before the fields.
+ * closes the dialog, and the browser returns the focus to the button that opened it. Nothing can cancel a request that was
+ * sent, so the page shows its result even if the dialog has closed. live means that its content changes while it is open. That
+ * content must come before the fields.
  */
 export function Dialog({ title, button, danger, live, submit, close, children }) {
   const dialog = useRef()
   const [error, setError] = useState()
   const [busy, setBusy] = useState(false)
+  const inDoubt = useRef(false)
   const ended = useRef(false)
   const end = () => {
     if (ended.current) return // the browser's close event comes later, when another dialog may be open
@@ -39,16 +48,24 @@ export function Dialog({ title, button, danger, live, submit, close, children })
     dialog.current.close()
     close()
   }
-  useLayoutEffect(() => { dialog.current.showModal() }, [])
+  useLayoutEffect(() => {
+    dialog.current.showModal()
+    return () => { ended.current = true }
+  }, [])
   const send = async event => {
     event.preventDefault()
     if (busy) return
     setBusy(true)
     setError(undefined)
+    outcome.set(html`<p class="stale">… <bdi>${title}</bdi>: the request was sent, and cannot be cancelled.</p>`)
     try {
-      outcome.set(await submit(Object.fromEntries(new FormData(event.target))) || '')
+      const result = await submit(Object.fromEntries(new FormData(event.target)))
+      outcome.set(result && html`<p class="ok">✓ <bdi>${result}</bdi></p>`)
       end()
     } catch (problem) {
+      inDoubt.current ||= !!problem.uncertain
+      const failure = html`<p><strong><bdi>${title}</bdi></strong></p><${Failure} error=${problem} inDoubt=${inDoubt.current} />`
+      outcome.set(ended.current || inDoubt.current ? failure : undefined)
       setError(problem)
       setBusy(false)
     }
@@ -57,10 +74,10 @@ export function Dialog({ title, button, danger, live, submit, close, children })
     <form onSubmit=${send}>
       <h2 id="dialog-title">${title}</h2>
       ${children}
-      ${error && html`<${Problem} error=${error} />`}
+      ${error && html`<${Failure} error=${error} inDoubt=${inDoubt.current} />`}
       <p class="buttons">
         <button type="submit" class=${danger ? 'danger' : 'main'} disabled=${error?.final}>${busy ? 'Sending…' : button}</button>
-        <button type="button" onClick=${end}>${error?.final ? 'Close' : 'Cancel'}</button>
+        <button type="button" onClick=${end}>${busy || inDoubt.current || error?.final ? 'Close' : 'Cancel'}</button>
       </p>
     </form>
   </dialog>`
@@ -71,9 +88,20 @@ const releaseActions = { locks: 'release', semaphores: 'release', elections: 're
 /** Returns '' if a client still waits, else a text about its state. A waiter keeps its token when it becomes the holder. */
 async function changeOfWaiter(kind, name, token) {
   const { holder, leader, holders = [], waiters, candidates } = await get(`${pathOf(kind, name)}?limit=1000&consistency=linearizable`)
+    .catch(error => Promise.reject(Object.assign(error, { uncertain: false }))) // a read changes nothing
   const isIn = list => list.some(c => c?.token === token)
   if (isIn(waiters || candidates)) return ''
-  return isIn([holder, leader, ...holders]) ? `holds ${name} by now` : `no longer waits for ${name}`
+  return isIn([holder, leader, ...holders]) ? `holds ${name} by now, so it was not removed` : `no longer waits for ${name}`
+}
+
+/** Returns the words for the end of a client's entry: the action, the client's relation to the name, and the result. */
+function wordsFor(kind, name, client, isShared) {
+  const who = nameOf(client)
+  if (client.state === 'waiting') return { title: 'Remove from the queue', button: 'Remove', relation: 'is awaited by:', ended: `${who} no longer waits for ${name}.` }
+  if (client.state === 'resting') return { title: 'End the lock-delay', relation: 'is in the lock-delay of:', ended: `The lock-delay of ${who} on ${name} has ended.` }
+  if (kind === 'elections') return { title: 'End the term', relation: 'is led by:', ended: `${who} no longer leads ${name}.` }
+  const ended = `${who} no longer holds ${name}.`
+  return { title: 'Release by force', relation: 'is held by:', ended, result: isShared ? ended : `${name} was released. ${who} has lost it.` }
 }
 
 /**
@@ -85,19 +113,21 @@ export function ForceRelease({ kind, name, client, next, reload, close }) {
   const holds = seen.state !== 'waiting'
   const who = nameOf(seen)
   const isShared = kind === 'semaphores' || seen.mode === 'read' // other holders may still block the first waiter
-  const unaware = holds && seen.protocol === 'zookeeper' // ZooKeeper's recipes do not watch their own znode
+  const { title, button = title, relation, ended, result = ended } = wordsFor(kind, name, seen, isShared)
+  const unaware = seen.state === 'held' && seen.protocol === 'zookeeper' // ZooKeeper's recipes do not watch their own znode
   const submit = async ({ reason, closeSession }) => {
     const final = detail => {
       reload()
       return Object.assign(new ApiError(409, { detail }), { final: true })
     }
-    const changed = text => final(`${who} ${text}. Nothing was released.`)
     const change = !holds && await changeOfWaiter(kind, name, seen.token)
-    if (change) throw changed(change)
+    if (change) throw final(`${who} ${change}.`)
     try {
-      await request('POST', pathOf(kind, name, releaseActions[kind]), { force: true, token: seen.token, reason })
+      await request('POST', pathOf(kind, name, releaseActions[kind]), { force: true, token: seen.token, reason: reason.trim() })
     } catch (error) {
-      throw error.code === 'not_held' ? changed(`no longer ${holds ? 'holds' : 'waits for'} ${name}`) : error
+      if (error.code !== 'not_held') throw error
+      // This release may have ended the entry: after a broken connection, browsers and proxies repeat a request by themselves.
+      throw final(`${ended} No other client was affected.${closeSession ? ` The session ${seen.session} was not closed.` : ''}`)
     }
     try { // after the release, which proves the hold
       if (closeSession) await forceClose(seen.session)
@@ -105,18 +135,17 @@ export function ForceRelease({ kind, name, client, next, reload, close }) {
       if (error.code !== 'session_lost') throw final(`The hold was released, but the session ${seen.session} may still be open: ${error.message}`)
     }
     await reload()
-    const result = holds && !isShared ? `${name} was released. ${who} has lost it.` : `${who} no longer ${holds ? 'holds' : 'waits for'} ${name}.`
     if (!unaware) return result
     return `${result} ${closeSession ? 'Its session was closed.' : 'Its session is open, so it does not know that.'}`
   }
-  return html`<${Dialog} danger live title=${holds ? 'Release by force' : 'Remove from the queue'} button=${holds ? 'Release by force' : 'Remove'} submit=${submit} close=${close}>
-    <p><bdi class="name">${name}</bdi> ${holds ? 'is held by:' : 'is awaited by:'}</p>
+  return html`<${Dialog} danger live title=${title} button=${button} submit=${submit} close=${close}>
+    <p><bdi class="name">${name}</bdi> ${relation}</p>
     <${Client} brief warns=${holds} client=${seen} />
     ${holds && html`<p>${next ? html`<strong><bdi>${nameOf(next)}</bdi></strong> ${isShared ? 'is first in the queue' : 'gets it next'}.` : 'Nobody waits for it.'}${' '}
       Make sure that the holder has stopped. If it still works, only a check of tokens stops its writes.</p>`}
     ${unaware && html`<p><strong>A ZooKeeper client does not notice this.</strong> It continues as the ${kind === 'elections' ? 'leader' : 'holder'} until its session ends.</p>
       <label class="choice"><input type="checkbox" name="closeSession" /> <span>Also close its session <span class="quiet">with all its other locks and ephemeral znodes</span></span></label>`}
     <label>Reason <span class="quiet">for the log and for the holder</span>
-      <input name="reason" required maxlength="250" autocomplete="off" autofocus placeholder="host a1 is gone, OPS-7" /></label>
+      <input name="reason" ...${requiredText} autofocus placeholder="host a1 is gone, OPS-7" /></label>
   <//>`
 }

@@ -1,12 +1,14 @@
-// The frame of the page: header, login, and the view that the address names.
+// The frame of the page: header, footer, and the view that the address names.
 import { render } from './vendor/preact.js'
 import { useEffect, useRef, useState } from './vendor/hooks.js'
-import { loginNeeded, request } from './api.js'
+import { loginNeeded, me } from './api.js'
 import { duration, link, parseLink } from './format.js'
 import { startLive, streaming, useSecond } from './live.js'
-import { Announcements, Heading, html, navigated, Problem, viewLoaded } from './parts.js'
+import { Announcements, Heading, html, navigated, viewLoaded } from './parts.js'
 import { forgetOutcome, Outcome } from './actions.js'
+import { Identity, Login } from './login.js'
 import { useRates } from './rates.js'
+import { Secrets } from './secrets.js'
 import { canChange, managesAccounts, service, State, Trouble, useService } from './service.js'
 import { Overview } from './views/overview.js'
 import { Lock } from './views/lock.js'
@@ -42,11 +44,11 @@ function App() {
   }, [])
   useService()
   const s = service.use()
-  const known = !!s.me
+  const known = !!me.use()
   useEffect(() => known ? startLive() : undefined, [known])
   const asksLogin = loginNeeded.use()
   const { view, name, query } = parseLink(hash)
-  useRates(known && !asksLogin, view === '')
+  useRates(known, view === '')
   const View = !Object.hasOwn(views, view) || needsName.includes(view) && !name ? Unknown : views[view]
   const skip = event => {
     event.preventDefault() // the address names the view
@@ -62,6 +64,7 @@ function App() {
     <${Trouble} />
     <main id="content" tabindex="-1" ref=${main}>
       <${Outcome} />
+      <${Secrets} />
       ${asksLogin ? html`<${Login} />` : !s.ready?.waiting_for && (s.ready || !s.answers) && html`<${View} key=${hash} view=${view} name=${name} query=${query} />`}
     </main>
     <${Footer} s=${s} />
@@ -89,34 +92,6 @@ function Search({ text }) {
   </form>`
 }
 
-/** Asks for the secret of an account. The browser keeps it, encrypted, in a cookie that no script can read. */
-function Login() {
-  const [error, setError] = useState()
-  const login = async event => {
-    event.preventDefault()
-    const { secret } = Object.fromEntries(new FormData(event.target))
-    try {
-      await request('POST', 'login', { secret })
-      const me = await request('GET', 'whoami').catch(problem => {
-        if (problem.status === 401) problem.message = 'The browser did not keep the login. Most browsers keep it only over TLS or at localhost.'
-        throw problem
-      })
-      service.set({ ...service.get(), me })
-      loginNeeded.set(false)
-    } catch (problem) {
-      setError(problem)
-    }
-  }
-  return html`<${Heading} title="Log in" />
-    <form class="login" onSubmit=${login}>
-      <p>This member serves only clients with an account. <code>lockkeeper account create</code> prints the secret of a new one.</p>
-      <input class="heard" name="account" autocomplete="username" value="lockkeeper" tabindex="-1" aria-hidden="true" readonly />
-      <label>Secret <input type="password" name="secret" required autocomplete="current-password" autofocus placeholder="lk_…" /></label>
-      ${error && html`<${Problem} error=${error} />`}
-      <p><button type="submit" class="main">Log in</button></p>
-    </form>`
-}
-
 /** The age of the view's data, and how the page learns of changes. */
 function Freshness({ s }) {
   useSecond()
@@ -135,17 +110,10 @@ function Footer({ s }) {
     localStorage.setItem('lockkeeper-theme', value)
     setTheme(value)
   }
-  const logout = async () => {
-    await request('DELETE', 'login')
-    service.set({ ...service.get(), me: undefined })
-    loginNeeded.set(true)
-  }
-  const account = s.me?.accounts[0]
   return html`<footer>
     <span>${s.status && html`Member <bdi>${s.status.member}</bdi> ${s.status.version}`}</span>
     <${Freshness} s=${s} />
-    ${account && html`<span><bdi>${account.account}</bdi> (${s.me.role}) <button type="button" onClick=${logout}>Log out</button></span>`}
-    ${s.me && !s.me.open && !account && html`<span>No account (${s.me.role}) <button type="button" onClick=${() => loginNeeded.set(true)}>Log in</button></span>`}
+    <${Identity} />
     <label>Colours <select value=${theme} onChange=${choose}>${['system', 'light', 'dark'].map(t => html`<option key=${t} value=${t}>${t}</option>`)}</select></label>
   </footer>`
 }

@@ -2,8 +2,8 @@
 import { get } from './api.js'
 import { age, duration, protocol, seconds } from './format.js'
 import { useLoad } from './live.js'
-import { Clock, Details, html, Who } from './parts.js'
-import { may, service } from './service.js'
+import { Clock, Details, html, readsSessions, Who } from './parts.js'
+import { service } from './service.js'
 
 /** Keepalives cause no events, so views that show them load the session this often. In milliseconds. */
 export const livenessInterval = 2000
@@ -26,11 +26,12 @@ const lateBadge = html` <span class="badge warn">late</span>`
 
 /**
  * A client in a list, marked if a notice reports its keepalives as late. A notice about several sessions has only one id,
- * and the names that they hold. holds is the name that the client holds, if any.
+ * and the names that they hold. holds is the name that the client holds, if any. An expired holder is marked with its lock-delay.
  */
 export function Listed({ client, holds, inSentence }) {
   if (!client) return 'nobody'
   const who = html`<${Who} client=${client} inSentence=${inSentence} />`
+  if (client.state === 'resting') return html`<span class="badge warn">lock-delay</span> after ${who} <span class="quiet">(until <${Clock} time=${client.rests_until} />)</span>`
   if (client.reservation) return html`${who} <span class="quiet">(reservation${reservedUntil(client)})</span>`
   const concerns = n => n.session === client.session || n.names?.includes(holds) && Date.parse(client.since) < Date.parse(n.since)
   const late = service.get().notices.some(n => n.kind === 'keepalive_late' && !n.ended && concerns(n))
@@ -78,7 +79,7 @@ export function AliveWarning({ session, who, reserved = isReservation(session) }
 /** The details of a holder or waiter, with its session, which this part keeps up to date. warns adds the AliveWarning. */
 export function Client({ client, brief, warns }) {
   const id = client.session
-  const refusal = !id ? 'The client has no session.' : !may('operator') && 'Only operators and admins see the address and the keepalives.'
+  const refusal = !id ? 'The client has no session.' : !readsSessions() && 'Only operators and admins see the address and the keepalives.'
   const load = async () => {
     try {
       return { id, session: refusal ? undefined : await get(`sessions/${id}`) }

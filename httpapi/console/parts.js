@@ -3,7 +3,7 @@
 import { h } from './vendor/preact.js'
 import { useEffect, useLayoutEffect, useRef, useState } from './vendor/hooks.js'
 import htm from './vendor/htm.js'
-import { shared } from './api.js'
+import { loginNeeded, may, shared } from './api.js'
 import { age, clock, count, duration, link, number, protocol, seconds } from './format.js'
 import { useSecond } from './live.js'
 
@@ -16,6 +16,15 @@ export function Age({ since }) {
   return html`<time datetime=${since} title=${`since ${clock(since)} (${since})`}>${duration(age(since))}</time>`
 }
 
+/** How long a client has held its lock. A member that has not seen the grant knows only when the client joined the queue. */
+export function HeldFor({ client }) {
+  if (!client || client.state === 'resting') return '–'
+  return html`${client.since_unknown && 'at most '}<${Age} since=${client.since} />`
+}
+
+/** The sentence that explains the words "at most" of HeldFor. */
+export const unknownStart = client => client.since_unknown && ' This member knows only when it joined the queue, so that may include a wait.'
+
 /** A time of the API by the local clock. */
 export const Clock = ({ time }) => time ? html`<time datetime=${time} title=${time}>${clock(time)}</time>` : '–'
 
@@ -25,13 +34,19 @@ export const breakable = text => text.split(/(?<=\/)(?!\/)|(?=@|:\w|\.[a-z])/).f
 /** Returns a client's owner. Many candidates of elections have only a value. */
 const ownerOf = client => client?.owner?.trim() ? client.owner : client?.value?.trim()
 
+/** Whether the account may read the sessions of other clients. */
+export const readsSessions = () => may('operator')
+
+/** A link to a session, or only its text if the account may not follow it. */
+const SessionLink = ({ id, children }) => id && readsSessions() ? html`<a href=${link('session', id)}>${children}</a>` : children
+
 /** A client, with a link to its session. In a sentence, a long owner is cut off. */
 export function Who({ client, inSentence }) {
   if (!client) return '–'
   const owner = ownerOf(client)
   const text = owner ? html`<bdi class=${!inSentence && 'who'} title=${owner}>${breakable(inSentence ? shorten(owner) : owner)}</bdi>`
     : html`<span class="quiet">unnamed client</span>`
-  return client.session ? html`<a href=${link('session', client.session)}>${text}</a>` : text
+  return html`<${SessionLink} id=${client.session}>${text}<//>`
 }
 
 /** A client as a plain text, for sentences and labels. */
@@ -67,19 +82,26 @@ const pairs = entries => entries.length > 0 && entries.map(([k, v]) => html`<spa
 export const labelsRow = session => ['labels', pairs(Object.entries(session?.labels || {})
   .filter(([key, value]) => value !== (key === 'door' ? session.protocol : key === 'address' && session.address)))]
 
+/** Returns the row with the start of a client's hold or wait, or with the end of its lock-delay. */
+function timeRow(client) {
+  if (client.state === 'resting') return ['lock-delay', html`until <${Clock} time=${client.rests_until} />`]
+  if (client.state === 'waiting') return ['since', html`<${Clock} time=${client.enqueued} />, for <${Age} since=${client.enqueued} />`]
+  return ['since', html`<${Clock} time=${client.since} />${client.since_unknown && ' or later'}, for <${HeldFor} client=${client} />`]
+}
+
 /** The details of a client. liveness has the rows about its session. brief leaves out rows that a decision does not need. */
 export function Details({ client, session, liveness, brief }) {
   const rows = [
     ['owner', client.owner !== client.value && client.owner && html`<bdi>${client.owner}</bdi>`],
     ['reason', client.reason && html`<bdi>${client.reason}</bdi>`],
-    ['since', html`<${Clock} time=${client.since || client.enqueued} />, for <${Age} since=${client.since || client.enqueued} />`],
+    timeRow(client),
     ...liveness,
     ['protocol', !session?.protocol && client.protocol && protocol(client.protocol)],
     ['value', client.value && html`<bdi>${client.value}</bdi>`],
     ['priority', client.priority],
     ['permits', client.permits],
     ['mode', client.mode],
-    ['session', !brief && client.session && html`<a href=${link('session', client.session)}><code>${client.session}</code></a>${session && `, TTL ${duration(seconds(session.ttl))}`}`],
+    ['session', !brief && client.session && html`<${SessionLink} id=${client.session}><code>${client.session}</code><//>${session && `, TTL ${duration(seconds(session.ttl))}`}`],
     labelsRow(session),
     ['metadata', pairs(Object.entries(client.metadata || {}))],
     ['token', html`<code>${client.token}</code>`],
@@ -170,7 +192,14 @@ export function announce(sentence) {
   }, Math.max(100, last + quiet - Date.now()))
 }
 
-export const Announcements = () => html`<div class="heard" aria-live="polite">${announcement.use()}</div>`
+export function Announcements() {
+  const loggedOut = loginNeeded.use()
+  useEffect(() => { // the sentences were for the former account
+    waiting = []
+    announcement.set('')
+  }, [loggedOut])
+  return html`<div class="heard" aria-live="polite">${announcement.use()}</div>`
+}
 
 /** Announces the sentence that describe returns for a change of value. */
 export function useAnnounced(value, describe) {

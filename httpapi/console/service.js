@@ -1,15 +1,14 @@
 // The state of the service, which every view shows: an engineer must see at once whether the service causes a problem.
-import { get, loginNeeded, optional, request, shared } from './api.js'
+import { get, loginNeeded, may, me, optional, request, shared } from './api.js'
 import { clock, count, duration, link } from './format.js'
 import { streaming, useLoad, useSecond } from './live.js'
-import { Clock, html, Names } from './parts.js'
+import { Clock, html, Names, readsSessions } from './parts.js'
 
 /**
  * @typedef {object} Service
  * @property {object} [ready] the answer of /readyz
  * @property {object} [status] the answer of /v1/status
  * @property {object[]} notices
- * @property {object} [me] the answer of /v1/whoami
  * @property {boolean} answers whether the member answered the last request
  * @property {boolean} [partial] whether it did not answer with its status or notices, so that these may be old
  * @property {number} at when it could last serve clients, by this computer's clock; 0: never since the page was loaded
@@ -19,32 +18,25 @@ import { Clock, html, Names } from './parts.js'
 export const service = shared({ notices: [], answers: true, at: 0 })
 
 async function load() {
-  if (loginNeeded.get()) return
+  const ask = path => loginNeeded.get() ? undefined : optional(get(path))
   // A member without a quorum answers only some requests. For the other requests, the page keeps the old answers.
-  const [ready, me, status, notices] = await Promise.all([
-    optional(request('GET', '/readyz', undefined, true)), optional(get('whoami')), optional(get('status')), optional(get('notices')),
+  const [ready, identity, status, notices] = await Promise.all([
+    optional(request('GET', '/readyz', undefined, true)), ask('whoami'), ask('status'), ask('notices'),
   ])
   const old = service.get()
-  if (!ready) return service.set({ ...old, answers: false })
-  service.set({
-    ready, me: loginNeeded.get() ? undefined : me || old.me, status: status || old.status, notices: notices?.notices || old.notices, answers: true,
-    partial: !loginNeeded.get() && !(status && notices),
-    at: ready.status === 'unavailable' ? old.at : Date.now(),
-  })
+  const withAccount = loginNeeded.get() ? { status: undefined, notices: [], partial: false }
+    : { status: status || old.status, notices: notices?.notices || old.notices, partial: !(status && notices) }
+  if (identity && !loginNeeded.get()) me.set(identity)
+  service.set({ ...withAccount, ready: ready || old.ready, answers: !!ready, at: !ready || ready.status === 'unavailable' ? old.at : Date.now() })
 }
 
 /** Keeps the state up to date. */
 export const useService = () => useLoad(load, [streaming.use(), loginNeeded.use()], () => false, 5000)
 
-const roles = ['', 'viewer', 'user', 'operator', 'admin']
-
-/** Whether the account has a role, or a higher one. The API checks it again for each name. */
-export const may = role => roles.indexOf(service.get().me?.role || '') >= roles.indexOf(role)
-
 /** Whether the account may read all names. Some requests need that. */
 export const readsAllNames = () => {
-  const { me } = service.get()
-  return !!me && (me.open || me.role === 'admin' || [me, ...me.accounts].some(a => a.names?.includes('*')))
+  const identity = me.get()
+  return !!identity && (identity.open || may('admin') || [identity, ...identity.accounts].some(a => a.names?.includes('*')))
 }
 
 /** Whether the member knows which others are online. Without a quorum, their registrations do not expire. */
@@ -73,7 +65,7 @@ export const isOfJobs = notice => notice.kind === 'job_failed' || notice.kind ==
 export const isOfShare = notice => notice.kind === 'account_share'
 
 /** Whether the page has the view of the accounts. */
-export const managesAccounts = () => may('admin') && !service.get().me.open
+export const managesAccounts = () => may('admin') && !me.get().open
 
 /**
  * Returns the state in one sentence.
@@ -154,7 +146,7 @@ function Subjects({ notice: n }) {
   if (isOfJobs(n)) return html`<${Names} names=${n.names} /> · <a class="phrase" href=${link('jobs')}>all jobs</a>`
   if (isOfShare(n) && !n.account) return html` · <a href=${link('fences')}>fences</a>`
   if (isOfShare(n)) return managesAccounts() && html` · <a href=${link('accounts')}>accounts</a>`
-  return html`${n.member && ` · member ${n.member}`}${n.session && html` · <a href=${link('session', n.session)}>session</a>`}<${Names} names=${n.names} />`
+  return html`${n.member && ` · member ${n.member}`}${n.session && readsSessions() && html` · <a href=${link('session', n.session)}>session</a>`}<${Names} names=${n.names} />`
 }
 
 /** The views that replace the commands in a notice's advice: [kind of the notice, command, text of the link, view]. */

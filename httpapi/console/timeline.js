@@ -4,7 +4,7 @@ import { now } from './api.js'
 import { clock, count, duration } from './format.js'
 import { html, nameOf, Who } from './parts.js'
 
-/** @typedef {{client: object, kind: 'wait'|'hold'|'lost', from: number, to?: number, cut?: boolean}} Span to is absent while it lasts; cut: it began before from */
+/** @typedef {{client: object, kind: 'wait'|'hold'|'lost'|'either', from: number, to?: number, cut?: boolean}} Span to is absent while it lasts; cut: it began before from; either: a hold that may begin with a wait */
 
 const mostLanes = 10
 
@@ -28,10 +28,10 @@ function spansOf(events, contenders) {
     if (e.kind === 'waiting' || e.kind === 'acquired') begun.set(e.token, time)
     else if (kind) ended.add(e.token)
   }
-  for (const c of contenders.filter(c => !ended.has(c.token))) { // the events may be newer than the queue
+  for (const c of contenders.filter(c => !ended.has(c.token) && c.state !== 'resting')) { // the events may be newer than the queue
     const enqueued = Date.parse(c.enqueued), since = Date.parse(c.since)
     if (c.state === 'waiting') spans.push({ client: c, kind: 'wait', from: enqueued })
-    else spans.push({ client: c, kind: 'hold', from: since })
+    else spans.push({ client: c, kind: c.since_unknown ? 'either' : 'hold', from: since })
     if (c.state !== 'waiting' && enqueued < since && !waited.has(c.token)) spans.push({ client: c, kind: 'wait', from: enqueued, to: since })
   }
   return spans.filter(s => Number.isFinite(s.from))
@@ -57,7 +57,7 @@ function lanesOf(spans, drawn) {
 const length = ms => ms < 1000 ? `${Math.max(0, Math.round(ms))}ms` : duration(ms / 1000)
 
 function describe(span, end) {
-  const time = `${span.cut ? 'at least ' : ''}${length((span.to ?? end) - span.from)}`
+  const time = `${span.cut ? 'at least ' : span.kind === 'either' ? 'at most ' : ''}${length((span.to ?? end) - span.from)}`
   if (span.to === undefined) return `has ${span.kind === 'wait' ? 'waited' : 'held it'} for ${time}`
   return { wait: `waited for ${time}`, hold: `held it for ${time}`, lost: `lost it after ${time}` }[span.kind]
 }
@@ -82,6 +82,7 @@ export function Timeline({ history, contenders, loadedAt }) {
       <div class="axis"><span>${clock(start)}</span><span>← ${length(end - start)} →</span><span>${clock(end)}</span></div>
     </div>
     <p class="legend"><span class="hold"></span> hold <span class="wait"></span> wait <span class="lost"></span> hold that was lost
+      ${spans.some(s => s.kind === 'either') && html`<span class="either"></span> wait or hold`}
       ${total > lanes.length && html`<span class="more">Only ${count(lanes.length, 'client is', 'clients are')} shown.</span>`}</p>
   </div>`
 }

@@ -1,10 +1,11 @@
 // The accounts, for admins.
 import { useState } from '../vendor/hooks.js'
-import { ApiError, get, request } from '../api.js'
+import { ApiError, get, me, request } from '../api.js'
 import { age, day, duration, link } from '../format.js'
 import { useLoad } from '../live.js'
 import { breakable, Heading, html, Loading, Table } from '../parts.js'
 import { Action, Dialog } from '../actions.js'
+import { showSecret } from '../secrets.js'
 import { isOfShare, service } from '../service.js'
 
 const roles = { viewer: 'reads', user: 'also takes locks', operator: 'also releases by force', admin: 'everything' }
@@ -27,9 +28,16 @@ const credentialsOf = ({ secrets = [], certificates = [], claims = [], required_
   ...required ? [`claims ${required.join(' and ')}`] : [],
 ]
 
+/** A warning before a change that can lock the user, or all admins, out. ifOwn says what the change means for the user's own account. */
+function Lockout({ account, accounts, ifOwn }) {
+  const isOwn = me.get()?.accounts.some(own => own.account === account.account)
+  const isLastAdmin = account.role === 'admin' && accounts.filter(other => other.role === 'admin').length === 1
+  return html`${isOwn && html`<p class="stale"><strong>! This is your own account.</strong> ${ifOwn}</p>`}
+    ${isLastAdmin && html`<p class="stale"><strong>! It is the last admin.</strong> Without an admin, you can manage accounts only through <code>admin.sock</code> on a member’s machine.</p>`}`
+}
+
 export function Accounts() {
   const [dialog, setDialog] = useState()
-  const [secret, setSecret] = useState()
   const loaded = useLoad(() => get('accounts'), [], () => false)
   const accounts = loaded.data?.accounts
   const close = () => setDialog(undefined)
@@ -42,7 +50,7 @@ export function Accounts() {
   }
   const newSecret = async (name, grace) => {
     const answer = await request('POST', `${path(name)}/secrets`, { grace }, false, unchanged(dialog.account)).catch(outdated)
-    setSecret({ name, text: answer.secret })
+    showSecret(name, answer.secret)
     await loaded.reload()
     return ''
   }
@@ -53,7 +61,7 @@ export function Accounts() {
       if (!old && error.code === 'bad_version') throw new ApiError(409, { detail: `The account ${name} exists already`, fix: 'change it, or create a new secret for it' })
       return outdated(error)
     })
-    if (!old) setSecret({ name, text: answer.secret })
+    if (!old) showSecret(name, answer.secret)
     await loaded.reload()
     return old ? `${name} was changed.` : ''
   }
@@ -69,10 +77,6 @@ export function Accounts() {
   return html`
     <${Heading} title="Accounts" action=${accounts && html`<${Action} needs="admin" onClick=${() => setDialog({ kind: 'edit' })}>New account…<//>`} />
     <${Loading} ...${loaded} />
-    ${secret && html`<section class="secret" role="status"><p>The secret of <strong>${secret.name}</strong>. The member does not store it, so copy it now:</p>
-      <p><code>${secret.text}</code></p>
-      <p class="buttons"><button type="button" onClick=${() => navigator.clipboard?.writeText(secret.text)}>Copy</button>
-      <button type="button" onClick=${() => setSecret(undefined)}>Hide</button></p></section>`}
     ${accounts && html`<section class="accounts"><${Table} total=${accounts.length} noun="account" items=${accounts} keyOf=${x => x.account} empty="There are no accounts."
       head=${[['Account'], ['Role and names'], ['Credentials'], ['']]}
       row=${x => [html`<strong><bdi>${x.account}</bdi></strong><div class="quiet"><bdi>${x.note}</bdi></div>
@@ -81,15 +85,18 @@ export function Accounts() {
         credentialsOf(x).map(text => html`<div key=${text}><bdi>${breakable(text)}</bdi></div>`),
         html`<span class="buttons">${button(x, 'edit', 'Change')}${button(x, 'secret', 'New secret', ' for')}${button(x, 'remove', 'Remove')}</span>`]} /></section>`}
     ${dialog?.kind === 'edit' && html`<${Dialog} title=${a ? `Change ${a.account}` : 'New account'} button=${a ? 'Save' : 'Create'} submit=${save} close=${close}>
+      ${a && html`<${Lockout} account=${a} accounts=${accounts} ifOwn="With another role, you lose this page." />`}
       ${a ? html`<input type="hidden" name="name" value=${a.account} />` : html`<label>Name <input name="name" required maxlength="100" autocomplete="off" autofocus /></label>`}
       <label>Role <select name="role">${Object.entries(roles).map(([role, text]) => html`<option key=${role} value=${role} selected=${role === (a?.role || 'user')}>${role}: ${text}</option>`)}</select></label>
       <label>Names <span class="quiet">that it may use, such as orders, stock; * for all</span> <input name="names" defaultValue=${textOf(a?.names)} autocomplete="off" /></label>
       <label>Note <input name="note" defaultValue=${a?.note || ''} maxlength="250" autocomplete="off" /></label>
     <//>`}
     ${dialog?.kind === 'secret' && html`<${Dialog} title=${`New secret for ${a.account}`} button="Create the secret" submit=${({ grace }) => newSecret(a.account, grace)} close=${close}>
+      <${Lockout} account=${a} accounts=${accounts} ifOwn="When the earlier secrets stop working, you must log in with the new one." />
       <label>Earlier secrets work for another <select name="grace"><option value="24h">24 hours</option><option value="168h">7 days</option><option value="0s">0 seconds: one was stolen</option></select></label>
     <//>`}
     ${dialog?.kind === 'remove' && html`<${Dialog} danger title=${`Remove ${a.account}`} button="Remove" submit=${remove} close=${close}>
+      <${Lockout} account=${a} accounts=${accounts} ifOwn="You are logged out at once." />
       <p>Its clients lose their access at once. Their sessions expire, and with them their locks.</p>
     <//>`}`
 }

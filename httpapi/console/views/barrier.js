@@ -4,7 +4,7 @@ import { get, pathOf, request } from '../api.js'
 import { count, number, protocol } from '../format.js'
 import { useLoad } from '../live.js'
 import { Age, html, Loading, NameHeading, Table, Who } from '../parts.js'
-import { Action, Dialog } from '../actions.js'
+import { Action, Dialog, requiredText } from '../actions.js'
 
 async function load(name) {
   const [barrier, double] = await Promise.all([get(pathOf('barriers', name)), get(`${pathOf('double-barriers', name)}?limit=1000`)])
@@ -20,7 +20,7 @@ export function Barrier({ name }) {
   const onlyDouble = double?.total > 0 && !barrier.owner
   const opens = action === 'open' // updates of the view do not change the dialog
   const change = async ({ owner }) => {
-    await request(opens ? 'DELETE' : 'PUT', pathOf('barriers', name), opens ? undefined : { owner })
+    await request(opens ? 'DELETE' : 'PUT', pathOf('barriers', name), opens ? undefined : { owner: owner.trim() })
     await loaded.reload()
     return `${name} is ${opens ? 'open' : 'closed'} now.`
   }
@@ -32,10 +32,11 @@ export function Barrier({ name }) {
     ${barrier && !onlyDouble && html`<p class="summary">${closed
       ? html`<span class="badge warn">closed</span> Clients wait until it is opened. <bdi>${barrier.owner || 'A client'}</bdi> closed it <strong><${Age} since=${barrier.since} /></strong> ago.`
       : html`<span class="badge ok">open</span> Clients do not wait here.`}</p>`}
+    ${closed && !onlyDouble && html`<p>Clients that wait at a barrier are not recorded, so this page cannot show whether any do.</p>`}
     ${double?.total > 0 && html`${!onlyDouble && html`<h2>Double barrier</h2>`}<${Participants} double=${double} />`}
     ${action && html`<${Dialog} title=${opens ? 'Open the barrier' : 'Close the barrier'} button=${opens ? 'Open' : 'Close the barrier'} submit=${change} close=${() => setAction('')}>
       ${opens ? html`<p>All clients that wait at <bdi class="name">${name}</bdi> continue.</p>` : html`<p>Clients will wait at <bdi class="name">${name}</bdi> until someone opens it.</p>
-        <label>Owner <span class="quiet">who closes it</span> <input name="owner" required maxlength="250" autocomplete="off" autofocus /></label>`}
+        <label>Owner <span class="quiet">who closes it</span> <input name="owner" ...${requiredText} autofocus /></label>`}
     <//>`}`
 }
 

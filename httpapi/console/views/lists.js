@@ -1,10 +1,11 @@
 // The names in use, by kind. The member filters them by name and owner, and sorts locks by waits, holds or queues.
-import { get } from '../api.js'
+import { get, me } from '../api.js'
 import { count, link, number } from '../format.js'
 import { useLoad } from '../live.js'
-import { Age, Heading, html, Loading, LockLink, Table } from '../parts.js'
+import { Age, Heading, HeldFor, html, Loading, LockLink, Table } from '../parts.js'
 import { Listed } from '../liveness.js'
-import { readsAllNames, service } from '../service.js'
+import { formerLeader, waitingIn } from '../lockdelay.js'
+import { readsAllNames } from '../service.js'
 
 const pageSize = 100
 
@@ -18,6 +19,7 @@ export const leftOut = 'The longest waits and holds leave out elections, and loc
 const who = (client, holds) => html`<${Listed} client=${client} holds=${holds} />`
 const named = (client, holds) => html`<${Listed} inSentence client=${client} holds=${holds} />`
 const age = since => html`<${Age} since=${since} />`
+const heldFor = client => html`<${HeldFor} client=${client} />`
 export const permitsInUse = s => `${number(s.in_use)} of ${count(s.limit, 'permit')}`
 const participants = b => `${number(b.total)}${b.count ? ` of ${number(b.count)}` : ''}`
 
@@ -26,8 +28,8 @@ export const viewOf = kind => ({ double_barrier: 'barrier', fence: 'lock' })[kin
 
 /** The state of an entry of /v1/names, in a few words. */
 const states = {
-  lock: l => html`${l.holder ? html`${l.state === 'resting' ? 'lock-delay after' : 'held by'} ${named(l.holder, l.name)}` : 'free'}${l.waiting > 0 && ` (${number(l.waiting)} waiting)`}`,
-  election: e => e.leader ? html`led by ${named(e.leader, e.name)}` : 'no leader',
+  lock: l => html`${l.holder ? html`${l.state !== 'resting' && 'held by '}${named(l.holder, l.name)}` : 'free'}${l.waiting > 0 && ` (${number(l.waiting)} waiting)`}`,
+  election: e => e.leader ? html`led by ${named(e.leader, e.name)}` : formerLeader(e) ? named(formerLeader(e)) : 'no leader',
   semaphore: s => `${permitsInUse(s)} in use${s.waiting ? ` (${number(s.waiting)} waiting)` : ''}`,
   barrier: b => html`closed${b.owner && html` by ${named(b)}`}`,
   double_barrier: b => `${b.state}, ${participants(b)} entered`,
@@ -42,7 +44,7 @@ export const lists = {
   locks: {
     title: 'Locks', noun: 'lock', kind: 'lock', head: [['Held by'], ['Held for', 'time'], ['Waiting', 'time']],
     note: 'Elections are in this list, too: they use the same queues.',
-    cells: l => [who(l.holder, l.name), age(l.holder?.since), number(l.waiting)],
+    cells: l => [who(l.holder, l.name), heldFor(l.holder), number(l.waiting)],
   },
   semaphores: {
     title: 'Semaphores', noun: 'semaphore', kind: 'semaphore', head: [['Permits in use', 'time'], ['Holders', 'time wide'], ['Waiting', 'time']],
@@ -51,11 +53,11 @@ export const lists = {
   elections: {
     title: 'Elections', noun: 'election', kind: 'election', head: [['Leader'], ['Leads for', 'time'], ['Waiting', 'time']],
     note: 'An election that a ZooKeeper client leads appears under Locks, unless it uses Curator’s LeaderLatch.',
-    cells: e => [who(e.leader, e.name), age(e.leader?.since), number(e.total - (e.leader ? 1 : 0))],
+    cells: e => [who(e.leader || formerLeader(e), e.name), heldFor(e.leader), number(waitingIn(e))],
   },
   barriers: {
     title: 'Barriers', noun: 'closed barrier', kind: 'barrier', polls: true, head: [['Closed by'], ['Closed for', 'time']],
-    note: 'Barriers that ZooKeeper clients have closed are not in this list.',
+    note: 'Barriers that ZooKeeper clients have closed are not in this list. Clients that wait at a barrier are not recorded.',
     cells: b => [who(b), age(b.since)],
   },
   'double-barriers': {
@@ -75,7 +77,7 @@ export const lists = {
 /** A table with the entries of a list. After a search by owner, it has a column for the holder or waiter that matches. */
 export function Entries({ list, items, caption, empty, order }) {
   const matches = items.some(item => item.match)
-  const match = ({ match: c, owner, kind = list.kind }) => c ? html`${named(c)} ${c.state === 'waiting' ? 'waits' : kind === 'election' ? 'leads' : 'holds'}`
+  const match = ({ match: c, owner, kind = list.kind }) => c ? html`${named(c)} ${{ waiting: 'waits', held: kind === 'election' ? 'leads' : 'holds' }[c.state]}`
     : owner ? html`${named({ owner })} closed it` : 'a participant'
   // A phone has room only for the columns that explain the search or the order.
   const onPhone = matches ? ['Kind'] : order && ['Held by', 'Permits in use', { waiting: 'Longest wait', held: 'Held for', queue: 'Waiting' }[order]]
@@ -104,7 +106,7 @@ export function Filter({ view, prefix, contains, owner, order, ownerField }) {
   </form>`
 }
 
-export const limitedNote = () => service.get().me && !readsAllNames() ? 'The list has only the names that your account may read. ' : ''
+export const limitedNote = () => me.get() && !readsAllNames() ? 'The list has only the names that your account may read. ' : ''
 
 export function List({ view, name: prefix, query }) {
   const list = lists[view]

@@ -1,11 +1,12 @@
 // A lock: who holds it, who waits, and what blocks them.
 import { useState } from '../vendor/hooks.js'
 import { get, optional, pathOf } from '../api.js'
-import { age, count, duration, link, protocol, seconds } from '../format.js'
+import { count, duration, link, protocol, seconds } from '../format.js'
 import { useLoad, useSecond } from '../live.js'
-import { Age, Clock, Folded, html, Loading, LockLink, NameHeading, nameOf, Table, useAnnounced, Who } from '../parts.js'
+import { Age, Clock, Folded, HeldFor, html, Loading, LockLink, NameHeading, nameOf, Table, unknownStart, useAnnounced, Who } from '../parts.js'
 import { Action, ForceRelease } from '../actions.js'
 import { Client, Listed, livenessInterval, reservedUntil } from '../liveness.js'
+import { DelayLeft } from '../lockdelay.js'
 import { isOfJobs, Notices, service } from '../service.js'
 import { Timeline } from '../timeline.js'
 import { hasFailed, JobFailure, LastRun, loadJobs } from './jobs.js'
@@ -41,7 +42,7 @@ export function Lock({ name }) {
   const [limit, setLimit] = useState(firstRows)
   const [releasing, setReleasing] = useState()
   const loaded = useLoad(() => load(name, limit), [limit], change => change.names.includes(name),
-    data => data.lock.holder?.reservation && livenessInterval) // a renewal causes no event
+    ({ lock }) => lock.holder?.reservation || lock.state === 'resting' ? livenessInterval : undefined) // renewals and ends of lock-delays cause no events
   const { lock, history, blockers, others, job } = loaded.data || {}
   const holder = lock?.holder
   const failed = job && (job.overdue || hasFailed(job))
@@ -63,7 +64,7 @@ export function Lock({ name }) {
       </section>`}
       ${job && html`<${LastRun} job=${job} />`}
       <div class="columns">
-        ${holder && html`<${Folded} title="Holder"><${Client} client=${holder} /><//>`}
+        ${holder && html`<${Folded} title=${lock.state === 'resting' ? 'Former holder' : 'Holder'}><${Client} client=${holder} /><//>`}
         <section class="queue">
           ${lock.holders && html`<h2>Readers</h2><${Holders} total=${lock.holders.length} list=${lock.holders} release=${setReleasing} />`}
           <${Queue} total=${lock.waiting} list=${lock.waiters} limit=${limit} setLimit=${setLimit} release=${setReleasing} />
@@ -83,19 +84,21 @@ function Summary({ lock }) {
   const resting = lock.state === 'resting'
   return html`<p class="summary">
     ${!holder && html`<span class="badge ok">free</span> Nobody holds it.`}
-    ${holder && resting && html`<span class="badge warn">lock-delay</span> The session of <${Who} inSentence client=${holder} /> expired. Nobody gets the lock for another <strong>${duration(-age(holder.rests_until))}</strong>.`}
-    ${holder && !resting && html`<span class="badge">${holder.reservation ? 'reservation' : 'held'}</span> <${Who} inSentence client=${holder} /> has held it for <strong><${Age} since=${holder.since} /></strong>${lock.holders && `, together with ${count(lock.holders.length - 1, 'other reader')}`}.`}
+    ${holder && resting && html`<span class="badge warn">lock-delay</span> The session of <${Who} inSentence client=${holder} /> expired. Nobody gets the lock for another <${DelayLeft} client=${holder} />.`}
+    ${holder && !resting && html`<span class="badge">${holder.reservation ? 'reservation' : 'held'}</span> <${Who} inSentence client=${holder} /> has held it for <strong><${HeldFor} client=${holder} /></strong>${lock.holders && `, together with ${count(lock.holders.length - 1, 'other reader')}`}.${unknownStart(holder)}`}
     ${holder?.reservation && html` It is reserved<strong>${reservedUntil(holder) || ' until its TTL ends'}</strong>, unless it is renewed or released.`}
     ${' '}${lock.waiting > 0 ? html`<strong>${count(lock.waiting, 'client waits', 'clients wait')}</strong>${first && html`, the first for <strong><${Age} since=${first.enqueued} /></strong>`}.` : holder && 'Nobody waits.'}
   </p>`
 }
+
+const relations = { held: 'holds', waiting: 'is ahead in the queue of', resting: 'has expired, and left a lock-delay on' }
 
 /** The sessions that block each other, beginning with the holder of this lock. */
 export function Chain({ blockers }) {
   const chain = blockers.cycle ? blockers.chain.slice(0, -1) : blockers.chain // the last link of a cycle repeats an earlier one
   return html`<ol class="chain">${chain.map((actor, i) => html`<li key=${i}>
     <${Who} inSentence client=${actor} />
-    ${actor.holds && html` ${actor.holds.state === 'waiting' ? 'is ahead in the queue of' : 'holds'} <${LockLink} name=${actor.holds.name} />`}
+    ${actor.holds && html` ${relations[actor.holds.state]} <${LockLink} name=${actor.holds.name} />`}
     ${actor.waits && html`${actor.holds && ' and'} has waited <strong><${Age} since=${actor.waits.since} /></strong> for <${LockLink} name=${actor.waits.name} />`}
   </li>`)}</ol>
   ${blockers.cycle && html`<p class="problem">✕ This is a deadlock: they wait for each other. Stop one of these programs, or release one of these locks.</p>`}`
@@ -104,7 +107,7 @@ export function Chain({ blockers }) {
 /** The readers of a lock, or the holders of permits. */
 export const Holders = ({ total, list, release, permits }) => html`<${Table} total=${total} noun="holder" items=${list} keyOf=${c => c.token} empty="All permits are free."
   head=${[['Holder'], ['Held for', 'time'], ...permits ? [['Permits', 'time']] : [], ['Protocol', 'word wide'], ['']]}
-  row=${c => [html`<${Listed} client=${c} />`, html`<${Age} since=${c.since} />`, ...permits ? [c.permits || 1] : [], protocol(c.protocol),
+  row=${c => [html`<${Listed} client=${c} />`, html`<${HeldFor} client=${c} />`, ...permits ? [c.permits || 1] : [], protocol(c.protocol),
     html`<${Action} label=${`Release the ${permits ? 'permits' : 'hold'} of ${nameOf(c)}`} onClick=${() => release(c)}>Release…<//>`]} />`
 
 /** The clients that wait, in order. */

@@ -2,7 +2,7 @@
 import { get } from '../api.js'
 import { count, link, number } from '../format.js'
 import { useLoad } from '../live.js'
-import { Age, Heading, html, Loading, LockLink, Table, useAnnounced } from '../parts.js'
+import { Age, Heading, HeldFor, html, Loading, LockLink, Table, useAnnounced } from '../parts.js'
 import { Listed } from '../liveness.js'
 import { Rates } from '../rates.js'
 import { isOfMember, knowsMembers, Notices, readsAllNames, service, verdict } from '../service.js'
@@ -54,7 +54,7 @@ export function Overview() {
       <section><h2>Longest holds</h2>
         <${Table} caption="Locks that have had the same holder longest" items=${held} keyOf=${l => l.name} empty="None."
           head=${[['Lock'], ['Held for', 'time'], ['Held by'], ['Waiting', 'time']]}
-          row=${l => [html`<${LockLink} name=${l.name} />`, html`<${Age} since=${l.holder?.since} />`, holder(l), number(l.waiting)]} />
+          row=${l => [html`<${LockLink} name=${l.name} />`, html`<${HeldFor} client=${l.holder} />`, holder(l), number(l.waiting)]} />
         ${held.length === rows && html`<p><a href=${link('locks', '', { order: 'held' })}>Show more</a></p>`}
       </section>
       <p class="quiet">${leftOut}</p>`}`
@@ -68,7 +68,7 @@ function Facts({ s }) {
   return html`<p class="summary">
     ${v.level === 'warn' && html`<strong>${v.title}.</strong> ${v.text} `}
     ${members.length > 0 && knowsMembers(s) && html`<a href=${link('members')}>${number(members.filter(m => m.online).length)} of ${count(members.length, 'member')}</a> online${leader ? html`, <bdi>${leader}</bdi> leads` : ', no leader'}.`}
-    ${` ${count(locks, 'lock is', 'locks are')} held, ${count(sessions, 'session is', 'sessions are')} open.`}<${JobCount} />
+    ${` ${count(locks, 'lock is', 'locks are')} in use, ${count(sessions, 'session is', 'sessions are')} open.`}<${JobCount} />
   </p>`
 }
 

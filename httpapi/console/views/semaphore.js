@@ -13,6 +13,7 @@ export function Semaphore({ name }) {
   const [changing, setChanging] = useState(false)
   const loaded = useLoad(() => loadQueue('semaphores', name, limit), [limit], change => change.names.includes(name))
   const [semaphore, history] = loaded.data || []
+  const exists = semaphore && (semaphore.limit > 0 || semaphore.holding > 0 || semaphore.waiting > 0)
   const change = async ({ permits }) => {
     await request('PUT', pathOf('semaphores', name), { limit: Number(permits) })
     await loaded.reload()
@@ -24,11 +25,11 @@ export function Semaphore({ name }) {
     <//>
     <${Loading} ...${loaded} />
     ${semaphore && html`
-      <p class="summary">${semaphore.limit
-        ? html`<strong>${number(semaphore.in_use)} of ${count(semaphore.limit, 'permit')}</strong> in use by ${count(semaphore.holding, 'client')}. <strong>${count(semaphore.waiting, 'client waits', 'clients wait')}</strong>${semaphore.waiters[0] && html`, the first for <strong><${Age} since=${semaphore.waiters[0].enqueued} /></strong>`}.`
-        : 'There is no such semaphore: it has no limit yet.'}</p>
-      <section><h2>Holders</h2><${Holders} permits total=${semaphore.holding} list=${semaphore.holders} release=${setReleasing} /></section>
-      <section><${Queue} permits total=${semaphore.waiting} list=${semaphore.waiters} limit=${limit} setLimit=${setLimit} release=${setReleasing} /></section>
+      ${exists ? html`
+        <p class="summary"><strong>${semaphore.limit ? `${number(semaphore.in_use)} of ${count(semaphore.limit, 'permit')}` : count(semaphore.in_use, 'permit')}</strong> in use by ${count(semaphore.holding, 'client')}.${!semaphore.limit && ' No limit is stored.'} <strong>${count(semaphore.waiting, 'client waits', 'clients wait')}</strong>${semaphore.waiters[0] && html`, the first for <strong><${Age} since=${semaphore.waiters[0].enqueued} /></strong>`}.</p>
+        <section><h2>Holders</h2><${Holders} permits total=${semaphore.holding} list=${semaphore.holders} release=${setReleasing} /></section>
+        <section><${Queue} permits total=${semaphore.waiting} list=${semaphore.waiters} limit=${limit} setLimit=${setLimit} release=${setReleasing} /></section>`
+        : html`<p class="summary">There is no such semaphore: it has no limit yet.</p>`}
       <${History} history=${history} />`}
     ${releasing && html`<${ForceRelease} kind="semaphores" name=${name} client=${releasing} next=${semaphore.waiters[0]} reload=${loaded.reload} close=${() => setReleasing(undefined)} />`}
     ${changing && html`<${Dialog} title="Set the limit" button="Set the limit" submit=${change} close=${() => setChanging(false)}>

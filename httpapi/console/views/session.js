@@ -3,7 +3,7 @@ import { useState } from '../vendor/hooks.js'
 import { forceClose, get, pathOf } from '../api.js'
 import { count, duration, number, seconds } from '../format.js'
 import { useLoad } from '../live.js'
-import { Age, Clock, Heading, html, labelsRow, Loading, LockLink, Rows, Table } from '../parts.js'
+import { Age, Clock, Heading, HeldFor, html, labelsRow, Loading, LockLink, Rows, Table } from '../parts.js'
 import { Action, Dialog } from '../actions.js'
 import { AliveWarning, isReservation, livenessInterval, livenessRows } from '../liveness.js'
 import { Notices, service } from '../service.js'
@@ -43,7 +43,7 @@ export function Session({ name: id }) {
         <${Table} isPart=${holds.length < total} caption=${holds.length < total ? `The first ${number(holds.length)} of ${number(total)}` : count(total, 'hold or wait', 'holds and waits')} items=${holds} keyOf=${h => h.name + h.token} empty="It neither holds nor waits for a lock or permit."
           head=${[['Name'], ['State'], ['For', 'time'], ['Owner', 'wide']]}
           row=${h => [html`<${LockLink} name=${h.name} view=${h.kind} />`, h.state === 'waiting' ? `waits at position ${number(h.position)}` : 'holds',
-            html`<${Age} since=${h.since || h.enqueued} />`, html`<bdi class="who">${h.owner || '–'}</bdi>`]} />
+            h.state === 'waiting' ? html`<${Age} since=${h.enqueued} />` : html`<${HeldFor} client=${h} />`, html`<bdi class="who">${h.owner || '–'}</bdi>`]} />
         ${holds.length < total && limit < 1000 && html`<p><button type="button" onClick=${() => setLimit(1000)}>Show more</button></p>`}
       </section>`}
     ${closing && html`<${Dialog} danger live title="Close the session" button="Close the session" submit=${close} close=${() => setClosing(false)}>

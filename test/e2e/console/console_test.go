@@ -145,7 +145,7 @@ func TestForceReleaseEndsOnlyTheHoldThatWasSeen(t *testing.T) {
 	}
 	second.fill("reason", "too late")
 	second.click("Release by force")
-	second.wait("bob no longer holds orders/42. Nothing was released.")
+	second.wait("bob no longer holds orders/42. No other client was affected.")
 	second.click("Close")
 	second.wait("eve has held it")
 	if queue, err = client.Queue(t.Context(), "orders/42"); err != nil || queue.Holder.Owner != "eve" {
@@ -161,7 +161,7 @@ func TestForceReleaseEndsOnlyTheHoldThatWasSeen(t *testing.T) {
 	}
 	second.fill("reason", "too late")
 	second.click("Remove")
-	second.wait("zoe holds orders/42 by now. Nothing was released.")
+	second.wait("zoe holds orders/42 by now, so it was not removed.")
 	second.click("Close")
 	second.wait("zoe has held it")
 	if queue, err = client.Queue(t.Context(), "orders/42"); err != nil || queue.Holder.Owner != "zoe" {

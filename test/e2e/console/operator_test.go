@@ -133,13 +133,13 @@ func TestForceReleaseOffersToCloseAZooKeeperSession(t *testing.T) {
 			p.run(chromedp.Click(`[name="closeSession"]`, chromedp.ByQuery))
 		}
 		p.fill("reason", "host is gone")
-		p.click("Release by force")
+		p.click("End the term")
 		p.wait(outcome, "ann has led")
 		if _, err := client.Session(t.Context(), q.Holder.Session); (clustertest.ErrorCode(err) == "session_lost") != closes {
 			t.Errorf("the session of the lock %q: %v", name, err)
 		}
 		p.click("End the term")
-		p.waitMatch("dialog", "is held by")
+		p.waitMatch("dialog", `(?s)^End the term.*is led by`)
 		if evaluate[bool](p, `!!document.querySelector("[name=closeSession]")`) {
 			t.Error("the dialog offers to close the session of a REST client")
 		}

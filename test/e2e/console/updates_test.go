@@ -33,7 +33,7 @@ func TestDialogKeepsItsActionWhenTheBarrierChanges(t *testing.T) {
 	p.wait("ann closed it", "Clients will wait at")
 	p.fill("owner", "bob")
 	p.click("Close the barrier")
-	p.until("the dialog has an answer", func() bool { return evaluate[bool](p, `!!document.querySelector("dialog .problem, .outcome p")`) })
+	p.until("the dialog has an answer", func() bool { return evaluate[bool](p, `!!document.querySelector("dialog .problem, .outcome .ok")`) })
 	var barrier struct{ State string }
 	if err := client.Do(t.Context(), "GET", "/v1/barriers/deploys", nil, 0, &barrier); err != nil || barrier.State != "closed" {
 		t.Errorf("the barrier is %q, %v; want closed", barrier.State, err)

@@ -1,0 +1,72 @@
+// The login form, and the account in the footer.
+import { useLayoutEffect, useRef, useState } from './vendor/hooks.js'
+import { askForLogin, get, loginNeeded, me, request } from './api.js'
+import { forgetOutcome } from './actions.js'
+import { Heading, html, Problem } from './parts.js'
+
+/**
+ * Leaves the login form.
+ * @param {object} identity the answer of /v1/whoami
+ */
+function enter(identity) {
+  forgetOutcome()
+  me.set(identity)
+  loginNeeded.set(false)
+}
+
+/** Asks for the secret of an account. The browser keeps it, encrypted, in a cookie that no script can read. */
+export function Login() {
+  const [error, setError] = useState()
+  const [guest, setGuest] = useState() // the browser's identity without a login, if it has one: --anonymous, or a certificate
+  const [refused, setRefused] = useState(false)
+  const asked = useRef()
+  useLayoutEffect(() => {
+    asked.current = get('whoami').then(setGuest, problem => setRefused(problem.status === 401))
+  }, [])
+  const login = async event => {
+    event.preventDefault()
+    const { secret } = Object.fromEntries(new FormData(event.target))
+    try {
+      await asked.current // a refusal that arrives after the login would bring this form back
+      await request('POST', 'login', { secret })
+      const identity = await get('whoami').catch(problem => {
+        if (problem.status !== 401) throw problem
+      })
+      if (!identity?.accounts.length) throw new Error('The browser did not keep the login. Most browsers keep it only over TLS or at localhost.')
+      enter(identity)
+    } catch (problem) {
+      setError(problem)
+    }
+  }
+  return html`<${Heading} title="Log in" />
+    <form class="login" onSubmit=${login}>
+      <p>${refused && 'This member serves only clients with an account. '}${guest && `Without a login, you have the role ${guest.role}. `}
+        <code>lockkeeper account create</code> prints the secret of a new account.</p>
+      <input class="heard" name="account" autocomplete="username" value="lockkeeper" tabindex="-1" aria-hidden="true" readonly />
+      <label>Secret <input type="password" name="secret" required autocomplete="current-password" autofocus placeholder="lk_…" /></label>
+      ${error && html`<${Problem} error=${error} />`}
+      <p class="buttons"><button type="submit" class="main">Log in</button>
+        ${guest && html`<button type="button" onClick=${() => enter(guest)}>Continue without a login</button>`}</p>
+    </form>`
+}
+
+/** The account of this browser, with the button that logs in or out. */
+export function Identity() {
+  const [error, setError] = useState()
+  const identity = me.use()
+  const logout = async () => {
+    setError(undefined)
+    try {
+      await request('DELETE', 'login')
+    } catch (problem) { // only the member's response removes the cookie
+      return setError({ message: `You are still logged in. ${problem.message}.`, fix: 'Try again, or delete this site’s cookies in the browser.' })
+    }
+    forgetOutcome()
+    askForLogin()
+  }
+  const account = identity?.accounts[0]
+  if (!identity || identity.open) return null
+  if (!account) return html`<span>No account (${identity.role}) <button type="button" onClick=${askForLogin}>Log in</button></span>`
+  return html`<span><bdi>${account.account}</bdi> (${identity.role}) <button type="button" onClick=${logout}>Log out</button></span>
+    ${error && html`<${Problem} error=${error} />`}`
+}

@@ -1,0 +1,151 @@
+//go:build linux
+
+package consoletest
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
+)
+
+// A guardedMember is a member that requires accounts. ann holds orders/42 there.
+type guardedMember struct {
+	*clustertest.Member
+	cluster *clustertest.Cluster
+}
+
+func startGuarded(t *testing.T, flags ...string) guardedMember {
+	t.Helper()
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	client := c.Client(clustertest.ClientOptions{})
+	defer client.Close()
+	enqueue(t, client, "orders/42", "ann")
+	m := guardedMember{c.Members[0], c}
+	m.Stop(t)
+	m.AddFlags(append(flags, "--require-account")...)
+	m.Restart(t)
+	clustertest.Eventually(t, clustertest.WaitTimeout, "the member is ready", func() bool {
+		return c.Run(t, "health", "--ready", "--endpoints", m.socket()).Code == 0
+	})
+	return m
+}
+
+func (m guardedMember) socket() string { return "unix:" + filepath.Join(m.DataDir, "admin.sock") }
+
+// createAccount returns the secret of a new account for all names.
+func (m guardedMember) createAccount(t *testing.T, name, role string) string {
+	t.Helper()
+	return strings.TrimSpace(m.cluster.MustRun(t, "account", "create", name, "--role", role, "--names", "*", "--endpoints", m.socket()))
+}
+
+// logIn submits the login form, and waits until the footer shows the account.
+func (p *tab) logIn(secret string) {
+	p.Helper()
+	p.fill("secret", secret+kb.Enter)
+	p.wait("Log out")
+}
+
+// waitGone waits until the page shows none of the texts.
+func (p *tab) waitGone(texts ...string) {
+	p.Helper()
+	for _, text := range texts {
+		p.until("the page does not show "+text, func() bool {
+			shown := p.text()
+			return shown != "" && !strings.Contains(shown, text)
+		})
+	}
+}
+
+// TestLoginBehindAProxyWithTLSAndAPathPrefix goes from the proxy's address to a forced release. The proxy serves nothing
+// outside its prefix, so a request that leaves the prefix is an error in the browser's console.
+func TestLoginBehindAProxyWithTLSAndAPathPrefix(t *testing.T) {
+	t.Parallel()
+	m := startGuarded(t)
+	target, err := url.Parse(m.URL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	routes := http.NewServeMux()
+	routes.Handle("/tools/locks/", http.StripPrefix("/tools/locks", httputil.NewSingleHostReverseProxy(target)))
+	proxy := httptest.NewTLSServer(routes)
+	t.Cleanup(proxy.Close) // after the browser has closed its stream
+	p := open(t, startBrowser(t), proxy.URL+"/tools/locks/", "status of 401")
+	p.logIn(m.createAccount(t, "ops", "operator"))
+	p.wait("Receives live events", "Grants 0/s")
+	p.click("orders/42")
+	p.click("Force release")
+	p.fill("reason", "OPS-7"+kb.Enter)
+	p.wait("orders/42 was released", "Nobody holds it")
+	p.run(chromedp.Reload())
+	p.wait("ops (operator)", "released by force (OPS-7)")
+}
+
+// TestLogoutLeavesNothingOfTheAccount logs out after an action, first while the member is down.
+func TestLogoutLeavesNothingOfTheAccount(t *testing.T) {
+	t.Parallel()
+	m := startGuarded(t)
+	secret := m.createAccount(t, "ops", "operator")
+	p := open(t, startBrowser(t), viewOf(m.Member, "#/lock/orders/42"), "status of 401", "status of 503", "ERR_")
+	p.logIn(secret)
+	p.click("Force release")
+	p.fill("reason", "OPS-7"+kb.Enter)
+	p.wait("orders/42 was released", "Member m1")
+
+	m.Kill(t)
+	p.click("Log out")
+	p.wait("You are still logged in. This member does not answer.", "ops (operator)")
+	m.Restart(t)
+	p.wait("The service works", "Receives live events")
+
+	p.click("Log out")
+	p.wait("This member serves only clients with an account.")
+	p.waitGone("orders/42", "Member m1", "ops", "You are still logged in", "Continue without a login")
+	p.waitStopsReadingEvents()
+}
+
+// waitStopsReadingEvents waits until no tab has the turn to read the event stream, or waits for it.
+func (p *tab) waitStopsReadingEvents() {
+	p.Helper()
+	p.until("the page has stopped asking for events", func() bool {
+		return evaluate[bool](p, `navigator.locks.query().then(l => { window.turns = l.held.length + l.pending.length }), window.turns === 0`)
+	})
+}
+
+// TestGuestFindsBackFromTheLoginForm opens the form at a member that admits viewers, and later logs out there.
+func TestGuestFindsBackFromTheLoginForm(t *testing.T) {
+	t.Parallel()
+	m := startGuarded(t, "--anonymous", "viewer")
+	p := open(t, startBrowser(t), viewOf(m.Member, "#/lock/orders/42"))
+	wantSessionLinks := func(want bool) {
+		t.Helper()
+		p.wait("ann has held it")
+		if got := evaluate[bool](p, `!!document.querySelector('a[href^="#/session/"]')`); got != want {
+			t.Errorf("the page has links to sessions: %t; want %t", got, want)
+		}
+	}
+	continueAsGuest := func() {
+		t.Helper()
+		p.wait("Without a login, you have the role viewer.")
+		p.waitGone("only clients with an account")
+		p.click("Continue without a login")
+		p.wait("No account (viewer)")
+		wantSessionLinks(false)
+	}
+	p.click("Log in")
+	continueAsGuest()
+
+	p.click("Log in")
+	p.logIn(m.createAccount(t, "ops", "operator"))
+	wantSessionLinks(true)
+	p.click("Log out")
+	continueAsGuest()
+}
