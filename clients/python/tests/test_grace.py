@@ -15,12 +15,13 @@ import pytest
 from support import PATIENCE, eventually
 
 import lockkeeper
-from lockkeeper import Error, Held, Lost, Stopped, _clock, _engine
+from lockkeeper import Error, Held, Lost, Stopped, _base, _clock, _engine
 
 TTL, GRACE = 3000, 300
 each_kind = pytest.mark.parametrize(
     "kind", ["lock", "read", "write", "lock_all", "semaphore", "lead", "once"]
 )
+each_kind_with_stop = pytest.mark.parametrize("kind", ["lock", "lock_all", "semaphore", "lead"])
 
 
 @pytest.fixture
@@ -255,6 +256,110 @@ def test_a_return_and_an_ordinary_error_release_at_once(connect, rival, name, ki
     with pytest.raises(error) if error else contextlib.nullcontext():
         under(connect(), kind, name, lambda hold: error and throw(error))
     eventually(lambda: not is_held(rival, kind, name))
+
+
+@pytest.fixture(params=["threads", "asyncio"])
+def with_stop(request, connect):
+    """A function that calls `work(stop)` under a hold whose call has the event `stop`."""
+
+    def run(kind, name, work):
+        stop = threading.Event()
+
+        async def in_task(hold):
+            return work(stop)
+
+        if request.param == "threads":
+            return under(connect(), kind, name, lambda hold: work(stop), stop=stop)
+        return asyncio.run(under_async(connect(lockkeeper.AsyncClient), kind, name, in_task, stop=stop))
+
+    return run
+
+
+def killed_step():
+    subprocess.run(["sh", "-c", "kill -TERM $$"], check=True)
+
+
+@each_kind_with_stop
+def test_an_error_after_a_stop_keeps_each_kind_of_hold(with_stop, assert_kept, name, kind):
+    with pytest.raises(subprocess.CalledProcessError):
+        with_stop(kind, name, lambda stop: stop.set() or killed_step())
+    assert_kept(name, kind)
+
+
+def test_an_error_just_before_a_stop_keeps_the_lock(with_stop, assert_kept, monkeypatch, name):
+    def work(stop):
+        def pauses():
+            yield 0.001
+            stop.set()
+
+        monkeypatch.setattr(_base, "LATE_STOP_PAUSES", pauses())
+        killed_step()
+
+    with pytest.raises(subprocess.CalledProcessError):
+        with_stop("lock", name, work)
+    assert_kept(name)
+
+
+def test_the_event_loop_can_set_the_stop_after_the_error(connect, assert_kept, name):
+    async def main():
+        stop = asyncio.Event()
+        asyncio.get_running_loop().add_signal_handler(signal.SIGUSR1, stop.set)
+        async with connect(lockkeeper.AsyncClient).lock(name, stop=stop):
+            signal.raise_signal(signal.SIGUSR1)
+            killed_step()
+
+    with pytest.raises(subprocess.CalledProcessError):
+        asyncio.run(main())
+    assert_kept(name)
+
+
+def test_a_cancellation_while_an_error_waits_for_the_stop_keeps_the_lock(connect, assert_kept, name):
+    async def work(hold):
+        asyncio.get_running_loop().call_soon(asyncio.current_task().cancel)
+        raise ValueError
+
+    with pytest.raises(asyncio.CancelledError):
+        asyncio.run(under_async(connect(lockkeeper.AsyncClient), "lock", name, work, stop=asyncio.Event()))
+    assert_kept(name)
+
+
+def test_stopped_in_place_of_the_error_of_a_step_keeps_the_lock(with_stop, assert_kept, name):
+    def work(stop):
+        stop.set()
+        try:
+            killed_step()
+        except subprocess.CalledProcessError:
+            raise Stopped from None
+
+    with pytest.raises(Stopped):
+        with_stop("lock", name, work)
+    assert_kept(name)
+
+
+@each_kind_with_stop
+@pytest.mark.parametrize("error", [None, Stopped, ExceptionGroup("the workers", [Stopped()])], ids=repr)
+def test_a_stop_between_two_steps_releases_at_once(with_stop, rival, name, kind, error):
+    with pytest.raises((Stopped, ExceptionGroup)) if error else contextlib.nullcontext():
+        with_stop(kind, name, lambda stop: stop.set() or (error and throw(error)))
+    assert not is_held(rival, kind, name)
+
+
+def test_an_error_without_a_stop_gets_no_grace(with_stop, rival, name):
+    with pytest.raises(ValueError, match="no such order"):
+        with_stop("lock", name, lambda stop: throw(ValueError("no such order")))
+    assert not is_held(rival, "lock", name)
+
+
+def test_a_generator_that_is_closed_after_a_stop_releases_at_once(connect, rival, name):
+    def rows():
+        with connect().lock(name, stop=stop):
+            yield
+
+    stop = threading.Event()
+    with contextlib.closing(rows()) as iterator:
+        next(iterator)
+        stop.set()
+    eventually(lambda: not is_held(rival, "lock", name))
 
 
 def test_a_timeout_of_a_step_in_the_cleanup_of_a_cancelled_task_releases_at_once(connect, rival, name):

@@ -43,11 +43,12 @@ class AsyncHold(BaseHold):
 
     In `async with`, a loss cancels the block, unless the call had `cancel=False`. The block then raises
     `Lost`, unless it raises an error of its own, or other code has cancelled the task too. If a
-    cancellation leaves the block, the lock stays held for the grace. An explicit `release` frees it at once.
+    cancellation leaves the block, the lock stays held for the grace. So it does after any error but
+    `Stopped`, if the call's event `stop` is set. An explicit `release` frees it at once.
     """
 
-    def __init__(self, contender: Contender, cancel: bool) -> None:
-        super().__init__(contender)
+    def __init__(self, contender: Contender, cancel: bool, stop: Stop) -> None:
+        super().__init__(contender, stop)
         self.lost: asyncio.Event = _LossEvent(contender)
         """An event that is set when the hold is lost, but not by its release."""
         self._cancel = cancel
@@ -81,6 +82,9 @@ class AsyncHold(BaseHold):
         task_cancelled = task is not None and task.cancelling() > self._earlier_cancels
         only_ours = task and self._cancelled and task.uncancel() <= self._earlier_cancels
         self._keep_if_interrupted(error, task_cancelled=task_cancelled)
+        with contextlib.closing(self._keep_if_stopped(error)) as pauses:
+            for pause in pauses:
+                await self._contender.lost.wait_async(pause)
         if error is None or (only_ours and isinstance(error, asyncio.CancelledError)):
             await self.release()
         elif isinstance(error, Exception):
@@ -371,7 +375,7 @@ async def _acquire(contender: Contender, cancel: bool, stop: Stop) -> AsyncHold:
     try:
         await _decide(contender, stop)
         contender.check()
-        return AsyncHold(contender, cancel)
+        return AsyncHold(contender, cancel, stop)
     except Stopped:  # the process may end next without its exit handlers, as under uvicorn
         if contender.release():
             await contender.finished.wait_async(LEAVE_TIMEOUT)

@@ -2,7 +2,7 @@
 
 import sys
 import weakref
-from collections.abc import Iterable
+from collections.abc import Generator, Iterable
 from typing import NoReturn
 
 from . import _arguments, _exit, _origin
@@ -15,9 +15,11 @@ from ._dropped import Finalizer
 from ._endpoints import parse_endpoints
 from ._errors import Error
 from ._reads import Observer, Query
+from ._stop import Stop
 from ._wire import Frame, Kind
 
 MAX_DEFAULT_GRACE = 5.0  # seconds
+LATE_STOP_PAUSES = (0.01,) * 10  # seconds; unlike a deadline, a pause of the process uses up only one
 
 
 class BaseClient:
@@ -88,8 +90,9 @@ class BaseObservation:
 class BaseHold:
     """The parts of a hold that never wait."""
 
-    def __init__(self, contender: Contender) -> None:
+    def __init__(self, contender: Contender, stop: Stop) -> None:
         self._contender = contender
+        self._stop = stop
         self._entered = False
         self._outer = 0  # the id of the exception that the program was handling when the block began
         self._finalizer = Finalizer(self, contender)
@@ -141,3 +144,24 @@ class BaseHold:
     def _keep_if_interrupted(self, error: BaseException | None, *, task_cancelled: bool = False) -> None:
         if error is not None and _exit.is_interruption(error, self._outer, task_cancelled=task_cancelled):
             self._contender.keep_for_grace()
+
+    def _keep_if_stopped(self, error: BaseException | None) -> Generator[float, None, None]:
+        """Start the grace if a step has failed at a stop. Yields pauses; the caller must close the generator.
+
+        A supervisor's signal can kill a step's child process before the program's handler has set the event,
+        because that handler waits for the main thread or the event loop. So the event gets a moment.
+        """
+        if error is None or not self._stop.has_event or not _exit.is_failure(error, self._outer):
+            return
+        contender = self._contender
+        try:
+            for pause in LATE_STOP_PAUSES:
+                if self._stop.may_be_set() or not contender.may_begin_grace:
+                    break
+                yield pause
+        except BaseException:  # an interruption during a pause bypasses the caller's release
+            contender.keep_for_grace()
+            contender.release()
+            raise
+        if self._stop.may_be_set():
+            contender.keep_for_grace()

@@ -135,6 +135,11 @@ class Contender:
         if not (self._released or taken_away) and (session := self._session):
             self._kept_until = _clock.steady() + session.grace
 
+    @property
+    def may_begin_grace(self) -> bool:
+        """Whether the hold is intact, has a grace, and is not kept for it yet."""
+        return self.is_active and bool(self._session and self._session.grace) and not self.grace_left()
+
     def grace_left(self) -> float:
         """Return how long the hold must stay after its last interruption, or 0."""
         return max(self._kept_until - _clock.steady(), 0)

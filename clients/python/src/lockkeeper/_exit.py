@@ -35,6 +35,17 @@ def is_interruption(end: BaseException, outer: int, *, task_cancelled: bool) -> 
     return False
 
 
+def is_failure(end: BaseException, outer: int) -> bool:
+    """Return whether a step may have failed. `outer` is as above.
+
+    `Stopped` and the close of a generator end the work between two steps. But a `Stopped` that replaces
+    another error does not.
+    """
+    if isinstance(end, GeneratorExit):
+        return False
+    return not all(isinstance(error, Stopped | BaseExceptionGroup) for error in _chain(end, outer))
+
+
 def _chain(end: BaseException, outer: int) -> Iterator[BaseException]:
     """Yield an exception and those that led to it: the work may turn one into an exit or its own error."""
     pending: list[BaseException | None] = [end]

@@ -52,6 +52,14 @@ class Stop:
     def is_set(self) -> bool:
         return self._event is not None and self._event.is_set()
 
+    @property
+    def has_event(self) -> bool:
+        return self._event is not None
+
+    def may_be_set(self) -> bool:
+        """Like `is_set`, but an event that raises an error counts as set."""
+        return self._event is not None and _may_be_set(self._event)
+
     def check(self, call: object) -> None:
         """Raise `Stopped` if the event is set."""
         if self.is_set():
