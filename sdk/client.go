@@ -66,8 +66,9 @@ const dialWarnAfter = 5 * time.Second
 // the reason for each endpoint. If no member answers within 5 seconds, Dial logs a warning, to the logger
 // of [WithLogger] or else to [slog.Default]. An invalid option or endpoint is an [*InputError]. If a member
 // rejects the client's credentials and no other accepts them, Dial gives up after a few attempts, and the error matches
-// [ErrUnauthenticated] or [ErrNotPermitted]. If the member that answers is alone, Dial asks the other endpoints for up to
-// a second, and returns [ErrOtherCluster] if one belongs to another cluster. The caller must call Close.
+// [ErrUnauthenticated] or [ErrNotPermitted]. If the member that answers is alone, Dial asks the other endpoints and the
+// other addresses of its name for up to a second, and returns [ErrOtherCluster] if one belongs to another cluster. The caller
+// must call Close.
 func Dial(ctx context.Context, endpoints []string, opts ...Option) (*Client, error) {
 	cfg, err := newConfig(opts)
 	if err != nil {

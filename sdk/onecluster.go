@@ -1,7 +1,6 @@
 package sdk
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,11 +9,11 @@ import (
 	"time"
 )
 
-// compareTimeout is how long checkOtherEndpoints waits for their answers.
+// compareTimeout is how long checkOtherMembers waits for answers.
 const compareTimeout = time.Second
 
 // connectFirst is connect for the client's first stream. Members that were started without their list are clusters of one,
-// and each would grant the same lock. So if the member knows no other, the client first asks its other endpoints. The
+// and each would grant the same lock. So if the member knows no other, the client first looks for other clusters. The
 // stream is nil if the client has ended, or if Dial must fail.
 func (c *Client) connectFirst() (*stream, int) {
 	for failures := 0; ; failures++ {
@@ -22,7 +21,7 @@ func (c *Client) connectFirst() (*stream, int) {
 		if st == nil || !st.alone {
 			return st, at
 		}
-		err := c.checkOtherEndpoints(at)
+		err := c.checkOtherMembers(at)
 		if err == nil && st.cluster == c.ClusterID() {
 			return st, at
 		}
@@ -38,27 +37,35 @@ func (c *Client) connectFirst() (*stream, int) {
 	}
 }
 
-// checkOtherEndpoints returns an error if an endpoint other than the one at this index belongs to another cluster. It
-// ignores an endpoint that does not answer, because its member may not have been added yet.
-func (c *Client) checkOtherEndpoints(at int) error {
+// checkOtherMembers returns an error if another cluster answers at an endpoint other than the one at this index, or at an
+// address of this endpoint's name. It ignores those that do not answer, because their members may not have been added yet.
+func (c *Client) checkOtherMembers(at int) error {
 	ctx, cancel := context.WithTimeout(c.ctx, compareTimeout)
 	defer cancel()
-	errs := make([]error, len(c.endpoints))
+	var conflict error
+	var once sync.Once
+	ask := func(ctx context.Context, endpoint, prefix string) (answered bool) {
+		st, err := c.dial(ctx, endpoint)
+		if err == nil {
+			_ = st.transport.Close()
+		} else if errors.Is(err, ErrOtherCluster) {
+			once.Do(func() { conflict = fmt.Errorf("%s%w", prefix, err) })
+		}
+		return err == nil
+	}
 	var wg sync.WaitGroup
 	for i, endpoint := range c.endpoints {
-		if i == at {
-			continue
+		if i != at {
+			wg.Go(func() { ask(ctx, endpoint, "") })
 		}
-		wg.Go(func() {
-			if st, err := c.dial(ctx, endpoint); err == nil {
-				_ = st.transport.Close()
-			} else if errors.Is(err, ErrOtherCluster) {
-				errs[i] = err
-			}
+	}
+	if c.cfg.dialer != nil {
+		c.cfg.dialer.AskEachAddress(ctx, c.endpoints[at], func(ctx context.Context, ip string) bool {
+			return ask(ctx, c.endpoints[at], "at "+ip+", ")
 		})
 	}
 	wg.Wait()
-	return cmp.Or(errs...)
+	return conflict
 }
 
 // checkCluster returns an error that matches [ErrOtherCluster] if the member belongs to another cluster

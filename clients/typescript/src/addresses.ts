@@ -30,6 +30,11 @@ export class Addresses {
     return this.#known.length;
   }
 
+  /** The addresses from the last successful lookup. */
+  get known(): readonly string[] {
+    return this.#known;
+  }
+
   /** Begins a lookup, unless one is in progress or has just succeeded. */
   lookUp(): void {
     if (!this.#name || this.#lookup || now() < this.#foundAt + LOOKUP_INTERVAL_MS) return;

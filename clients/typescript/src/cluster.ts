@@ -267,7 +267,7 @@ export class Cluster {
   // accept notes a member's answer to HELLO. It throws if the member belongs to another cluster than the first one.
   #accept({ endpoint, cluster: id, alone }: Connection): void {
     // Each cluster grants the same locks independently. The members of a new cluster may not know its id yet.
-    if (!id && !this.#id && alone && this.#endpoints.length > 1)
+    if (!id && !this.#id && alone && (this.#endpoints.length > 1 || this.#addressesOf(endpoint).count > 1))
       throw new Error("the member is starting, and does not know its cluster yet"); // adopt could compare nothing
     if (id && this.#id && id !== this.#id) {
       throw new Error(
@@ -280,9 +280,11 @@ export class Cluster {
 
   // adopt makes the connection's cluster that of the client. If it must not, it closes the connection and returns false.
   async #adopt(connection: Connection, dialer: Dialer): Promise<boolean> {
-    const others = connection.alone ? this.#endpoints.filter((endpoint) => endpoint !== connection.endpoint) : [];
+    const others = this.#endpoints.filter((endpoint) => endpoint !== connection.endpoint);
+    const addresses = this.#addressesOf(connection.endpoint).known.filter((address) => address !== connection.address);
     const attempts = others.map((endpoint) => new Attempt(endpoint, this.#addressesOf(endpoint)));
-    const conflict = others.length > 0 && (await findOtherCluster(connection, attempts, this.#credentials.read()));
+    const compares = connection.alone && others.length + addresses.length > 0;
+    const conflict = compares && (await findOtherCluster(connection, attempts, addresses, this.#credentials.read()));
     if (conflict) {
       this.#failures.set(connection.endpoint, conflict.message);
       dialer.rejected?.(conflict);

@@ -168,7 +168,7 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if socketPath(r.URL.Host) != "" {
 		r.Host = "localhost"
 	}
-	resp, err := id.transport.RoundTrip(r)
+	resp, err := sendToItsAddress(id.transport, r)
 	if errors.Is(err, context.DeadlineExceeded) && lookingUp.Load() {
 		err = &net.DNSError{UnwrapErr: err, Err: "the name server does not answer", Name: r.URL.Hostname(), IsTimeout: true}
 	}

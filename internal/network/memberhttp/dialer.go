@@ -78,6 +78,9 @@ func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.
 	if _, notIP := netip.ParseAddr(host); network != "tcp" || err != nil || notIP == nil {
 		return d.connect(ctx, network, address)
 	}
+	if ip, ok := ctx.Value(onlyAddress{host}).(string); ok {
+		return d.connect(ctx, network, net.JoinHostPort(ip, port))
+	}
 	near := d.takeNear(address)
 	n, err := d.resolve(ctx, host)
 	if err != nil {

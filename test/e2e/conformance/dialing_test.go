@@ -38,7 +38,12 @@ type deployment struct {
 
 func (s *scene) deploy(c client) *deployment {
 	s.t.Helper()
-	members := s.cluster.Endpoints()
+	return s.deployMembers(c, s.cluster.Endpoints()...)
+}
+
+// deployMembers is like deploy, for the members with these URLs.
+func (s *scene) deployMembers(c client, members ...string) *deployment {
+	s.t.Helper()
 	all := newLoopback(len(members) + 2)
 	p := &deployment{scene: s, addresses: all[:len(members)], spare: all[len(members):]}
 	p.client, p.names = s.withNameServer(c)

@@ -114,6 +114,7 @@ func TestScenarios(t *testing.T) {
 		{"91 a late call repeats no run, and runs a job that has not run", eachClient(lateCalls)},
 		{"92 so does a late command", lateCommands},
 		{"93 a late response to the grant skips no run", eachClient(lateGrant)},
+		{"94 lone members behind one name are refused", loneMembersBehindName},
 	})
 }
 
@@ -123,6 +124,7 @@ func TestTimedScenarios(t *testing.T) {
 		{"a killed waiter leaves within three seconds", eachClient(killedWaiter(3 * time.Second))},
 		{"a waiter keeps its place during a brief break", eachClient(briefBreak)},
 		{"a refused address does not keep the program alive", eachClient(refusedAddress)},
+		{"a lone member's stale addresses cause no long wait", staleAddresses},
 		{"the timeout doubles only once, until a keepalive is timely", eachClient(resetTimeout)},
 		{"a leader that is cut off has its lock-delay to stop", eachClient(cutOffLeader)},
 		{"work resumes at once after a long outage", eachClient(resumedWork)},

@@ -34,6 +34,11 @@ class Addresses:
         """The number of known addresses. It is 0 until a lookup has succeeded."""
         return len(self._known)
 
+    @property
+    def known(self) -> list[str]:
+        """The addresses from the last successful lookup."""
+        return self._known.copy()
+
     def look_up(self) -> None:
         """Begin a lookup, unless one is in progress or has just succeeded."""
         with self._mutex:

@@ -22,6 +22,7 @@ FEW_ATTEMPTS = 4  # below this number, even an address whose attempt continues g
 STABLE_AFTER = 1.0  # a stream that fails sooner counts as a failed attempt
 MAX_ATTEMPTS = 16  # in progress at once; a name lookup or a file can hang without limit
 COMPARE_TIMEOUT = 1.0  # for the other endpoints to name their clusters
+ADDRESS_MARGIN = 0.1  # for a name's other addresses, beyond twice the time of the member's own
 REJECTED_ROUNDS = 4  # one is not enough: a member may not know a new account yet
 
 
@@ -154,35 +155,48 @@ class Connector:
             log_in_background(logging.WARNING, warning)
         _gevent.end_hub(after=result.closed if isinstance(result, Stream) else None)
 
-    def _open(self, endpoint: Endpoint) -> Stream:
-        return dial(endpoint, self._addresses[endpoint].in_turn(), self._cluster.credentials.current())
+    def _open(self, endpoint: Endpoint, address: str = "") -> Stream:
+        addresses = [address] if address else self._addresses[endpoint].in_turn()
+        return dial(endpoint, addresses, self._cluster.credentials.current())
 
     def _compare_clusters(self, stream: Stream) -> Error | None:
-        """If the client's first member knows no other member, ask the other endpoints for their clusters.
+        """If the first member knows no other, ask the other endpoints and the addresses of its name.
 
         Members that were started without their list would each grant the same lock. An endpoint that does not
         answer in time is ignored, because its member may not have been added yet.
+
+        A name can keep a stale address for ever, which must not delay each start. So the client asks the
+        member's own address again, to learn how long an answer takes, and waits little longer for the others.
         """
         others = [each for each in self._cluster.endpoints if each != stream.endpoint]
-        if self._cluster.id or len(stream.hello.endpoints) > 1 or not others:
+        addresses = [each for each in self._addresses[stream.endpoint].known if each != stream.address]
+        if self._cluster.id or len(stream.hello.endpoints) > 1 or not (others or addresses):
             return None
         if not stream.hello.cluster:
             return Unavailable("the member is starting, and does not know its cluster yet")
-        clusters = {stream.hello.cluster: stream.endpoint}
+        clusters = {stream.hello.cluster: str(stream.endpoint)}
 
-        def ask(endpoint: Endpoint) -> None:
-            with contextlib.suppress(Error), contextlib.closing(self._open(endpoint)) as other:
-                clusters.setdefault(other.hello.cluster, endpoint)
+        def ask(endpoint: Endpoint, address: str) -> None:
+            with contextlib.suppress(Error), contextlib.closing(self._open(endpoint, address)) as other:
+                place = f"{endpoint} at {address}" if address else str(endpoint)
+                clusters.setdefault(other.hello.cluster, place)
             _gevent.end_hub()
 
-        threads = [threading.Thread(target=ask, args=(e,), name="lockkeeper", daemon=True) for e in others]
-        deadline = _clock.now() + COMPARE_TIMEOUT
+        def start(endpoint: Endpoint, address: str = "") -> threading.Thread:
+            thread = threading.Thread(target=ask, args=(endpoint, address), name="lockkeeper", daemon=True)
+            thread.start()
+            return thread
+
+        began = _clock.now()
+        deadline = began + COMPARE_TIMEOUT
         with contextlib.suppress(RuntimeError):  # too many threads, or the interpreter exits
-            for thread in threads:
-                thread.start()
-            for thread in threads:
-                thread.join(max(deadline - _clock.now(), 0))
-        found = [f"{endpoint} is in cluster {name}" for name, endpoint in clusters.copy().items() if name]
+            at_endpoints = [start(each) for each in others]
+            if addresses:
+                at_addresses = [start(stream.endpoint, each) for each in addresses]
+                _join([start(stream.endpoint, stream.address)], deadline)
+                _join(at_addresses, min(began + 2 * (_clock.now() - began) + ADDRESS_MARGIN, deadline))
+            _join(at_endpoints, deadline)
+        found = [f"{place} is in cluster {name}" for name, place in clusters.copy().items() if name]
         if len(found) < 2:
             return None
         return _DifferentClusters(
@@ -234,3 +248,8 @@ class Connector:
                     self._on_rejection(type(error)(f"{endpoint}: {error}", code=error.code))
                 return
         self._rejected_rounds = 0
+
+
+def _join(threads: list[threading.Thread], deadline: float) -> None:
+    for thread in threads:
+        thread.join(max(deadline - _clock.now(), 0))
