@@ -104,7 +104,7 @@ func TestBothAPIsDoTheSame(t *testing.T) {
 				cmp.AllowUnexported(fakeLocks{}, fakeBarriers{}, fakeValues{}, contractElections{}),
 				cmp.FilterPath(func(p cmp.Path) bool { // what tells the APIs apart
 					last := p.Last().String()
-					return last == ".Protocol" || last == ".ClientKeepsAlive" || last == ".OnWait"
+					return last == ".Protocol" || last == ".ClientKeepsAlive" || last == ".OnWait" || last == ".Sender"
 				}, cmp.Ignore()),
 				cmpopts.EquateEmpty(),
 			}

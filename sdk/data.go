@@ -49,6 +49,9 @@ func repeatable(w *writeConfig) { w.repeatable = true }
 // IfHeld makes a write succeed only while the service sees hold as held. Otherwise the error is a
 // [*NotHolderError] or, if this program knows already that the hold is over, the error of [Hold.Err]. If hold is
 // permits of a semaphore, the service always rejects the write with a NotHolderError.
+//
+// If the Data is from the hold's client, no delayed attempt of a successful write can overwrite a later write. If the
+// hold's session ends during the write, the error is that of the session, and may also match [ErrUncertain].
 func IfHeld(hold *Hold) WriteOption {
 	return func(w *writeConfig) { w.hold, w.lock, w.token = hold, hold.name, hold.token }
 }
@@ -86,6 +89,9 @@ func (d *Data) Get(ctx context.Context) (Value, error) {
 // happen. Other errors are a [*NotHolderError], a [*VersionError], and errors that match [ErrNotPermitted],
 // [ErrNotAValue] or [ErrTooLarge]. If the hold of [IfHeld] is over, Put sends no request and returns the
 // hold's error.
+//
+// The client repeats a write whose answer was lost. Without IfHeld or [IfVersion], a delayed first attempt can
+// overwrite a later write.
 func (d *Data) Put(ctx context.Context, data []byte, opts ...WriteOption) (Value, error) {
 	answer, err := d.write(ctx, wire.PutValue, data, opts)
 	if err != nil {
@@ -107,18 +113,28 @@ func (d *Data) write(ctx context.Context, kind wire.Kind, data []byte, opts []Wr
 	for _, o := range opts {
 		o(&w)
 	}
+	var session *Session
 	if w.hold != nil {
 		if err := w.hold.Err(); err != nil {
 			return nil, err
 		}
+		// The client attaches the session to a new stream before it repeats the write there. From then on, the leader
+		// rejects the attempts of earlier streams, which could otherwise overwrite the holder's next write.
+		if w.hold.session.client == d.client {
+			session = w.hold.session
+		}
 	}
-	k := newCall(nil, wire.Frame{Kind: kind, Name: d.path, Data: data, DataVersion: w.version, Lock: w.lock, Token: int64(w.token)})
+	k := newCall(session, wire.Frame{Kind: kind, Name: d.path, Data: data, DataVersion: w.version, Lock: w.lock, Token: int64(w.token)})
 	k.repeatable = w.repeatable
 	answer, err := d.client.roundTripWithTimeout(ctx, k)
 	if kind == wire.DeleteValue && errors.Is(err, ErrNoValue) && k.sends > 1 {
 		return answer, nil // an earlier attempt has deleted it
 	}
-	return answer, markUncertain(ctx, err)
+	err = markUncertain(ctx, err)
+	if !errors.Is(err, ErrUncertain) && matchesAny(err, ErrSessionLost, ErrReleased) && !k.hadNoEffect() {
+		err = fmt.Errorf("%w: %w", ErrUncertain, err) // the session has ended before an attempt had its answer
+	}
+	return answer, err
 }
 
 func (d *Data) newValue(f *wire.Frame) Value {

@@ -8,6 +8,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/lock/data"
 )
 
 // A Request has the fields of all operations. Each operation uses some of them. Fields that the client has left out are
@@ -36,9 +37,10 @@ type Request struct {
 	Priority  int64      // of a candidate
 	Candidate lock.Token // of the candidate to which an election's leader hands over
 
-	Data    []byte // of a znode
-	Version int32  // expected version of the data, which can be 0; [data.AnyVersion] matches any
-	Lock    string // a write requires that Token holds this lock
+	Data    []byte      // of a znode
+	Version int32       // expected version of the data, which can be 0; [data.AnyVersion] matches any
+	Lock    string      // a write requires that Token holds this lock
+	Sender  data.Sender // such a write also requires that this session is still attached to the request's stream
 
 	Read  lock.Read // how recent this member's copy of the znodes must be for a read
 	Limit int       // maximum number of entries in a list

@@ -3,8 +3,11 @@ package stream_test
 import (
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/httpapi/stream"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock/data"
+	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 )
 
 func TestDataOverAStream(t *testing.T) {
@@ -41,4 +44,22 @@ func TestDataOverAStream(t *testing.T) {
 		}
 	}
 	p.mustOK(wire.Frame{Kind: wire.DeleteValue, Name: "x", DataVersion: 1})
+}
+
+func TestGuardedWriteOfAnEarlierStreamIsRejected(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t)
+	_, url := serveConfig(t, m, func(cfg *stream.Config) { cfg.ErrorCode = errorCodeWithData })
+	for name, kind := range map[string]wire.Kind{"put": wire.PutValue, "delete": wire.DeleteValue} {
+		earlier, session := dialWithSession(t, url)
+		token := earlier.mustOK(wire.Frame{Kind: wire.Acquire, Session: session, Name: name + "-lock"}).Token
+		write := wire.Frame{Kind: wire.PutValue, Session: session, Name: name, DataVersion: -1, Lock: name + "-lock", Token: token}
+		earlier.mustOK(write)
+		write.Kind = kind
+		membertest.MoveUnseen(t, m, lease.ID(session), 2)
+		earlier.mustFail(write, wire.CodeSessionMoved) // only the leader knows of the move
+		earlier.mustFail(write, wire.CodeSessionMoved)
+		write.Session = 0 // the token still holds the lock
+		earlier.mustOK(write)
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
+	"github.com/lockkeeper/lockkeeper/lock/data"
 )
 
 // apiName is the protocol that is recorded for holders and waiters that use the stream API.
@@ -71,6 +72,11 @@ func (s *stream) readRequest(j *job) error {
 	}
 	if f.Kind == wire.Leave { // without a generation, the release counts as another client's
 		j.in.Generation, _ = s.generation(uint64(lock.TicketSession(f.Ticket)))
+	}
+	if (f.Kind == wire.PutValue || f.Kind == wire.DeleteValue) && f.Token != 0 && f.Session != 0 {
+		generation, err := s.generation(f.Session)
+		j.in.Sender = data.Sender{Session: j.in.Session, Connection: s.ownerOf(generation)}
+		return err
 	}
 	if j.flags&usesSession == 0 {
 		return nil

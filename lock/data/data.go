@@ -103,6 +103,16 @@ const NoVersion int32 = -2
 type Guard struct {
 	Lock  string
 	Token lock.Token
+
+	// Sender makes the write fail once its client has replaced the connection. A client that retries a write
+	// over a new connection needs this: its delayed first attempt could overwrite its next write.
+	Sender Sender
+}
+
+// A Sender is a session, and the connection to which it must be attached. The zero Sender has no such condition.
+type Sender struct {
+	Session    lease.ID
+	Connection znode.Owner
 }
 
 // A Value is the data of a znode.

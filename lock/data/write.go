@@ -23,6 +23,7 @@ const maxTries = 8
 //
 // Besides errors of [store.Store.Do] and a [*lease.InputError], Put returns
 //   - a [*NotHolderError] if the guard's token does not hold the lock,
+//   - [znode.ErrSessionMoved] or [znode.ErrSessionExpired] if the guard's [Sender] is no longer attached,
 //   - a [*VersionError] if the value has another version, or if there is no value and version is 0 or more,
 //   - [znode.ErrNoAuth] if the client's role or an ACL does not allow the change (an ACL must allow it for every
 //     client or name the client's account, unless the client has the role admin),
@@ -124,7 +125,9 @@ func (v *Values) write(ctx context.Context, name string, version int32, g Guard,
 		if err != nil {
 			return znode.Outcome{}, v.preferGuardError(ctx, g, check, err)
 		}
-		out, err := v.store.Do(ctx, &znode.Request{Ops: append(check[:len(check):len(check)], op)})
+		out, err := v.store.Do(ctx, &znode.Request{
+			Session: g.Sender.Session, Owner: g.Sender.Connection, Ops: append(check[:len(check):len(check)], op),
+		})
 		switch {
 		case err != nil:
 			return znode.Outcome{}, err

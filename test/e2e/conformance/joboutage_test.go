@@ -23,6 +23,7 @@ func TestInterruptedJobs(t *testing.T) {
 		{"a gap without a run is a failure", eachClient(cutOffAtTheGap)},
 		{"a cancelled start leaves neither a gap nor a failure", eachClient(cancelledStart)},
 		{"the end of a run is recorded after an outage", eachClient(endDuringOutage)},
+		{"a delayed write does not overwrite a later one of its holder", eachClient(delayedWrite)},
 		{"a refusal or a close ends the record", eachClient(abandonedRecord)},
 		{"a job leaves a member that answers only reads", eachClient(skipsUnder(memberWithoutLeader, 0))},
 		{"a job stores its expectation at another member", eachClient(skipsUnder(memberWithoutLeader, 2*time.Hour))},
@@ -75,6 +76,22 @@ func cancelledStart(s *scene, c client) {
 		s.valuesOf(j).wantRecord(k, "not_started")
 		finish(d.hold(j))
 	}
+}
+
+// delayedWrite lets the first attempt to store the gap arrive after the failed run has ended that gap, and before its release.
+func delayedWrite(s *scene, c client) {
+	j, d := job(time.Hour), s.start(c, longTTL)
+	j.RetryFailed = true
+	write, release := d.proxy.trap(writes(j, "not-before")), d.proxy.trap(releasesOf(j))
+	k := d.send(j)
+	late := write()
+	d.proxy.abandon(late.link)
+	k.held()
+	d.send(command{Do: "release", Target: k.ID, Fail: true}).done()
+	release()
+	d.proxy.deliver(late)
+	d.proxy.await(s, "the member answers the delayed write", answerTo(func(k *packet) bool { return k == late }))
+	s.valuesOf(j).want("not-before", "0")
 }
 
 func endDuringOutage(s *scene, c client) {

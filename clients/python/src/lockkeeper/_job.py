@@ -193,7 +193,7 @@ class Job(Contender):
         if self.is_lost() or (self._options.forget and not self._accept("last-run", recorded)):
             return
         self._gap_sent = True
-        if self._accept("not-before", (yield self._if_held(self._put("not-before", b"%d" % not_before)))):
+        if self._accept("not-before", (yield self._in_order(self._put("not-before", b"%d" % not_before)))):
             self.due = True
             self.decided.set()
 
@@ -214,7 +214,7 @@ class Job(Contender):
             return Frame(kind=Kind.OK)
         if success := _number_in(last, "last_success_ms"):
             self._record["last_success_ms"] = success
-        return (yield self._if_held(self._put("last-run", _to_json(self._record))))
+        return (yield self._in_order(self._put("last-run", _to_json(self._record))))
 
     def _end(self, result: str) -> None:
         """Begin the last steps. Unlike the others, they outlive the session."""
@@ -274,6 +274,10 @@ class Job(Contender):
 
     def _if_held(self, request: Frame) -> Frame:
         return Frame(**vars(request), lock=self.name, token=self.token)
+
+    def _in_order(self, request: Frame) -> Frame:
+        """Like `_if_held`, but a delayed attempt of an earlier stream cannot overwrite the run's end."""
+        return Frame(**vars(self._if_held(request)), session=0)  # the engine fills in its session
 
 
 def _advance(steps: Steps, answer: Frame | None) -> Frame | None:
