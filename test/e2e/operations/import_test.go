@@ -52,7 +52,7 @@ func TestImportedSessionKeepsItsLock(t *testing.T) {
 	m, dir := c.Members[0], t.TempDir()
 	imported, backup := filepath.Join(dir, "imported"), filepath.Join(dir, "backup")
 	c.MustRun(t, "import", "zookeeper", zooKeeperFiles, "--out", imported)
-	c.Restore(t, imported, "--wait=1h") // an import neither waits nor ends sessions
+	c.Restore(t, imported)
 
 	if _, err := zktest.Dial(m.ZooKeeper, time.Minute, session, importedZxid+1); !errors.Is(err, zktest.ErrClosed) {
 		t.Errorf("a client that has seen a later zxid gets %v; want a closed connection", err)
@@ -92,6 +92,34 @@ func TestImportedSessionKeepsItsLock(t *testing.T) {
 	if _, err := zktest.Dial(c.Members[0].ZooKeeper, time.Minute, session, 0); err == nil {
 		t.Error("the session continues after its end")
 	}
+}
+
+// TestSecondRestoreOfAnImportWaits restores an import as a backup. Its sessions must not continue, because their clients may
+// have acquired locks that the import lacks.
+func TestSecondRestoreOfAnImportWaits(t *testing.T) {
+	t.Parallel()
+	const wait = 30 * time.Second // the longest session timeout in the files
+	c := clustertest.NewCluster(clustertest.NewMember(t, "m1"))
+	m, file := c.Members[0], filepath.Join(t.TempDir(), "imported")
+	c.MustRun(t, "import", "zookeeper", zooKeeperFiles, "--out", file)
+	r := c.Run(t, "snapshot", "restore", file, "--restored-before=1", "--data-dir", m.DataDir)
+	if r.Code != 2 || !strings.Contains(r.Err, "give --wait 1m5s") || !strings.Contains(r.Err, "give --wait 0") {
+		t.Fatalf("a restore without --wait = %+v; want a usage error that names both waits", r)
+	}
+	began := time.Now()
+	c.Restore(t, file, "--restored-before=1", "--wait", wait.String())
+	if took := time.Since(began); took < wait {
+		t.Errorf("the member is ready after %v; want a wait of %v", took, wait)
+	}
+	session := jute.ConnectResponse{SessionID: importedSession}
+	if _, err := hex.Decode(session.Password[:], []byte(importedPassword)); err != nil {
+		t.Fatal(err)
+	}
+	if conn, err := zktest.Dial(m.ZooKeeper, time.Minute, session, importedZxid); err == nil {
+		_ = conn.Close()
+		t.Fatal("the imported session continues")
+	}
+	c.MustRun(t, "lock", "lock", "--wait", "1m", "--", "true")
 }
 
 // checkVerify checks that verify needs a login for a protected znode, and finds the differences to another server's files.
