@@ -12,12 +12,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/coder/websocket"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/access"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/lease"
 	"github.com/lockkeeper/lockkeeper/lock"
 	"github.com/lockkeeper/lockkeeper/test/kit/httpcall"
 	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
@@ -291,6 +293,56 @@ func TestAccountUsesItsOwnNames(t *testing.T) {
 	}
 	if _, list := s.send(other, "GET", "/v1/locks", ""); len(list["locks"].([]any)) != 0 {
 		t.Errorf("another account sees the locks %v", list)
+	}
+}
+
+func TestSessionOfTheAdminSocketNeedsAnOperator(t *testing.T) {
+	a, m := newMemberAPI(t)
+	s := accountServer{
+		t: t, url: serveWithPolicy(t, a, access.Policy{RequireAccount: true, Anonymous: znode.User}),
+		adminAt: serveWithPolicy(t, a, access.Policy{LocalAdmin: true}),
+	}
+	user, operator := s.newAccount("app", `{"role":"user","names":["*"]}`), s.newAccount("ops", `{"role":"operator","names":["*"]}`)
+	_, hold := s.send("admin", "POST", "/v1/locks/a/acquire?ttl=1h", "")
+	session := hold["session"].(string)
+	for _, secret := range []string{user, ""} {
+		for _, r := range [][2]string{
+			{"POST", "/v1/locks/a/release?session=" + session}, {"POST", "/v1/locks/b/acquire?session=" + session},
+			{"POST", "/v1/sessions/" + session + "/keepalive"}, {"GET", "/v1/sessions/" + session}, {"DELETE", "/v1/sessions/" + session},
+		} {
+			if status, body := s.send(secret, r[0], r[1], ""); status != http.StatusForbidden || body["needs"] != "operator" {
+				t.Errorf("%s %s as a user: %d %v; want a refusal", r[0], r[1], status, body)
+			}
+		}
+	}
+	if status, body := s.send(operator, "DELETE", "/v1/sessions/"+session, ""); status != http.StatusOK {
+		t.Errorf("an operator closes the session: %d %v", status, body)
+	}
+
+	earlier, err := m.Sessions.Open(t.Context(), lease.Options{TTL: time.Hour})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if status, body := s.send(user, "DELETE", "/v1/sessions/"+sessionText(earlier.Session.ID), ""); status != http.StatusOK {
+		t.Errorf("a user closes a session from before the accounts: %d %v", status, body)
+	}
+}
+
+// With --insecure-no-accounts, a client can acquire a lock through the admin socket, and release it at the other listener.
+func TestReleaseInASessionOfTheAdminSocketIsNotForced(t *testing.T) {
+	a, _ := newMemberAPI(t)
+	s := accountServer{
+		t: t, url: serveWithPolicy(t, a, access.Policy{RequireAccount: true, Anonymous: znode.Operator}),
+		adminAt: serveWithPolicy(t, a, access.Policy{LocalAdmin: true}),
+	}
+	for _, secret := range []string{"admin", ""} {
+		_, hold := s.send("admin", "POST", "/v1/locks/a/acquire?ttl=1h", "")
+		if status, body := s.send(secret, "POST", fmt.Sprint("/v1/locks/a/release?session=", hold["session"]), ""); status != http.StatusOK {
+			t.Fatalf("release as %q: %d %v", secret, status, body)
+		}
+		if _, history := s.send("admin", "GET", "/v1/history/a", ""); strings.Contains(fmt.Sprint(history), "forced") {
+			t.Fatalf("after a release as %q, the history is %v; want no forced release", secret, history)
+		}
 	}
 }
 

@@ -78,7 +78,10 @@ func (a *Accounts) Identify(ctx context.Context, p Policy, connection *tls.Conne
 	return Anonymous(p.Anonymous), nil
 }
 
-var localAdmin = &Client{Proof: LocalSocket, Credentials: []znode.Credential{{Scheme: znode.RoleScheme, ID: znode.Admin.String()}}}
+// localAdmin is the client of the admin socket.
+var localAdmin = &Client{Proof: LocalSocket, Credentials: []znode.Credential{
+	{Scheme: znode.RoleScheme, ID: znode.Admin.String()}, {Scheme: znode.AccountScheme, ID: znode.SocketAccount},
+}}
 
 // Anonymous returns a client that has no account, and has role for all names of locks and other objects.
 func Anonymous(role znode.Role) *Client {

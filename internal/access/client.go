@@ -34,8 +34,19 @@ const (
 
 // MayUse reports whether the client may use the sessions of an account without being an operator. It may if the account
 // is its own, or is "", which means sessions without an account. The client of [ForCleanup] acts for every account.
+//
+// The sessions of [znode.SocketAccount] belong to the clients of the admin socket, and to operators without an account. So
+// with --insecure-no-accounts, a client that fails over from the socket does not release its own locks by force.
 func (c *Client) MayUse(account string) bool {
+	if account == znode.SocketAccount {
+		return c == cleanup || slices.ContainsFunc(c.Credentials, givesOperator)
+	}
 	return account == "" || c == cleanup || slices.Contains(c.Accounts, account)
+}
+
+// givesOperator reports whether a credential gives at least the role operator without an account.
+func givesOperator(c znode.Credential) bool {
+	return c.Scheme == znode.RoleScheme && (c.ID == znode.Operator.String() || c.ID == znode.Admin.String())
 }
 
 type clientKey struct{}

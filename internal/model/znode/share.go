@@ -5,7 +5,10 @@ import "unique"
 // With Batch.SetAccountShare, the leader limits each account to its share of the sessions and of the storage. A session
 // counts for its account. A znode counts for the account of its session or, if it has none, for the last account that
 // has written it. The znode stores that account, so that every leader computes the same use. Fences, and data that was
-// written without an account or before storage format 3, count for no account.
+// written without an account or before storage format 3, count for no account. [SocketAccount] is no account here.
+
+// hasShare reports whether sessions and data count for the account, which may be "".
+func hasShare(account string) bool { return account != "" && account != SocketAccount }
 
 // An accountUse is the part of the tree that counts for one account.
 type accountUse struct{ bytes, sessions int64 }
@@ -14,7 +17,7 @@ type accountUse struct{ bytes, sessions int64 }
 type accountUses map[string]accountUse
 
 func (m accountUses) add(account string, bytes, sessions int64) {
-	if m == nil || account == "" {
+	if m == nil || !hasShare(account) {
 		return
 	}
 	for _, key := range [...]string{account, ""} {
@@ -85,9 +88,9 @@ func (b *Batch) useOf(account string) accountUse {
 
 // charge sets the account of a znode that the current request writes.
 func (b *Batch) charge(c *Content) {
-	if s, ok := b.Session(c.Owner); ok && s.Account != "" {
+	if s, ok := b.Session(c.Owner); ok && hasShare(s.Account) {
 		c.Account = s.Account
-	} else if account := accountOf(b.auth); account != "" {
+	} else if account := accountOf(b.auth); hasShare(account) {
 		c.Account = account
 	}
 }
@@ -106,7 +109,7 @@ func (b *Batch) withinStorageShare(newFence bool) bool {
 		return true
 	}
 	account := accountOf(b.auth)
-	if account == "" {
+	if !hasShare(account) {
 		return true
 	}
 	own, common := b.useOf(account).bytes, b.storedBytes()-b.useOf("").bytes
@@ -127,5 +130,5 @@ func (b *Batch) withinSessionShare(limit int32) bool {
 		return true
 	}
 	account := accountOf(b.auth)
-	return account == "" || b.useOf(account).sessions < b.shareOf(int64(limit))
+	return !hasShare(account) || b.useOf(account).sessions < b.shareOf(int64(limit))
 }

@@ -14,6 +14,32 @@ func allNames(account string) []Credential {
 	return []Credential{{AccountScheme, account}, {RoleScheme, Operator.String()}}
 }
 
+func TestAdminSocketHasNoShare(t *testing.T) {
+	w := newTestTree(t)
+	w.batch.MaxBytes = 20_000
+	w.batch.SetAccountShare(50)
+	for i := range SessionID(8) {
+		ops := []Op{
+			{Kind: OpOpenSession, Session: Session{ID: i + 1}, Limit: 10},
+			{Kind: OpCreate, Path: fmt.Sprint("/", i), Node: Ephemeral, Data: make([]byte, 1500), ACL: OpenACL},
+			{Kind: OpCreate, Path: fmt.Sprint("/value", i), ACL: OpenACL},
+			{Kind: OpFence, Path: fmt.Sprint(i), Czxid: 1},
+		}
+		if code := w.evaluate(&Request{Auth: allNames(SocketAccount), Ops: ops}); code != OK {
+			t.Fatalf("request %d: %v", i, code)
+		}
+	}
+	w.commit(t)
+	if bytes, sessions := w.tree.UseOf(""); bytes != w.tree.StoredBytes() || sessions != 8 {
+		t.Errorf("%d bytes and %d sessions count for no account; want all", bytes, sessions)
+	}
+	for n := range w.tree.All() {
+		if n.Account() != "" {
+			t.Errorf("%s counts for %q", n.Path(), n.Account())
+		}
+	}
+}
+
 func TestOneAccountLeavesRoomForOthers(t *testing.T) {
 	const maxBytes = 20_000
 	for name, test := range map[string]struct {
