@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -14,11 +15,16 @@ import (
 // database cannot reuse the pages that become free, and grows.
 const maxSnapshots = 2
 
+// localSnapshotFix is the advice for a request that has no consistency, and finds no quorum. It is also for the users of
+// 'snapshot save --local' of version 0.11.0, which sends such a request.
+const localSnapshotFix = "if the quorum is lost for good, send consistency=local for this member's data, which may be stale; " +
+	"'lockkeeper snapshot save --local' does that from version 0.12.0 on"
+
 // snapshot streams the database, followed by its checksum. An error before the first byte gets a normal
 // error response. After a later error the connection is closed, so that the client notices the incomplete
 // snapshot. [API.Disconnect] ends only the wait for the first byte, because the transfer needs no other member.
 func (c *call) snapshot() error {
-	_, consistency, err := c.readParams()
+	q, consistency, err := c.readParams()
 	switch {
 	case err != nil:
 		return err
@@ -43,6 +49,9 @@ func (c *call) snapshot() error {
 	w := &snapshotWriter{call: c, revision: revision, stopWaiting: context.AfterFunc(c.api.waits.Load().ctx, abort)}
 	defer w.stopWaiting()
 	if err := c.api.cfg.Snapshot(ctx, consistency, w); err != nil {
+		if c.sentStatus == 0 && q.Get(paramConsistency) == "" && errors.Is(err, store.ErrUnavailable) {
+			return &fixError{kind: err, text: err.Error(), fix: localSnapshotFix}
+		}
 		if c.sentStatus == 0 {
 			return err
 		}

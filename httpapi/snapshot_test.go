@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -21,16 +22,23 @@ func TestSnapshotRoute(t *testing.T) {
 		_, err := io.WriteString(w, "snapshot")
 		return err
 	}
-	rec := do(t, b.start(t), http.MethodGet, "/v1/snapshot?consistency=linearizable", "")
-	if rec.Code != http.StatusOK || rec.Body.String() != "snapshot" || !read.Linearizable {
-		t.Errorf("snapshot = %d %q, read with %+v; want 200 with linearizable consistency", rec.Code, rec.Body, read)
+	a := b.start(t)
+	for query, want := range map[string]bool{"": true, "?consistency=linearizable": true, "?consistency=local": false} {
+		rec := do(t, a, http.MethodGet, "/v1/snapshot"+query, "")
+		if rec.Code != http.StatusOK || rec.Body.String() != "snapshot" || read.Linearizable != want {
+			t.Errorf("snapshot%s = %d %q, read with %+v; want 200, and linearizable: %v", query, rec.Code, rec.Body, read, want)
+		}
 	}
 
 	b = newFixture()
 	wantProblem(t, do(t, b.start(t), http.MethodGet, "/v1/snapshot", ""), http.StatusNotFound, "unknown_route")
 	b = newFixture()
 	b.Snapshot = func(context.Context, lock.Read, io.Writer) error { return store.ErrUnavailable }
-	wantProblem(t, do(t, b.start(t), http.MethodGet, "/v1/snapshot", ""), http.StatusServiceUnavailable, "unavailable")
+	rec := do(t, b.start(t), http.MethodGet, "/v1/snapshot", "")
+	wantProblem(t, rec, http.StatusServiceUnavailable, "unavailable")
+	if !strings.Contains(rec.Body.String(), "consistency=local") {
+		t.Errorf("the error is %s; want the advice for a lost quorum", rec.Body)
+	}
 }
 
 // If a snapshot fails after its first bytes, the connection is closed, so that the client notices it.

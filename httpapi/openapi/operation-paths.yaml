@@ -142,9 +142,9 @@
         `lockkeeper snapshot restore`. After a restore with etcd's own tools, the cluster would issue the same tokens
         again.
 
-        **For a backup, send `consistency=linearizable`,** as `lockkeeper snapshot save` does. The member then catches up,
-        and [compares its data with the other members'](backup.md#save-a-snapshot) before it responds. A plain request is like
-        `snapshot save --local`: it needs no quorum, but the data may be stale or corrupt.
+        The member first catches up, and [compares its data with the other members'](backup.md#save-a-snapshot), which
+        takes longer for a larger database. With `consistency=local`, the request is like `snapshot save --local`: it needs no
+        quorum, but the data may be stale or corrupt.
       parameters:
         - $ref: "#/components/parameters/Consistency"
         - $ref: "#/components/parameters/MinRevision"

@@ -139,9 +139,9 @@ func saveFrom(
 	stalled := time.AfterFunc(timeout, func() { cancel(errStalled) })
 	defer stalled.Stop()
 
-	urlPath := "/v1/snapshot"
+	urlPath := "/v1/snapshot?consistency=local"
 	if !local {
-		urlPath += "?" + Linearizable().Encode()
+		urlPath = "/v1/snapshot?" + Linearizable().Encode() // not the default of a member of version 0.11.0
 		stalled.Reset(timeout + c.comparisonTime(ctx, endpoint))
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, memberhttp.URL(endpoint)+urlPath, http.NoBody)

@@ -129,6 +129,9 @@ func TestOnlyTheComparisonGetsTimeForTheSizeOfTheDatabase(t *testing.T) {
 			member := http.NewServeMux()
 			member.HandleFunc("/metrics", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, tc.metrics) })
 			member.HandleFunc("/v1/snapshot", func(w http.ResponseWriter, r *http.Request) {
+				if got := r.FormValue("consistency"); got == "" || (got == "local") != tc.local { // the default depends on the version
+					t.Errorf("%s: the request has the consistency %q", tc.name, got)
+				}
 				if !clock.Sleep(r.Context(), tc.first) {
 					return
 				}
