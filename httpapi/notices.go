@@ -5,9 +5,11 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/access"
 	"github.com/lockkeeper/lockkeeper/internal/model/notice"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
 
-// listNotices sends the cluster's reports of trouble, except those about locks that the client may not read.
+// listNotices sends the cluster's reports of trouble, except those about locks that the client may not read. Only
+// operators get the clients' hosts, as in the list of sessions.
 func (c *call) listNotices() error {
 	if err := c.noFields(); err != nil {
 		return err
@@ -18,6 +20,11 @@ func (c *call) listNotices() error {
 	list, omitted := c.api.cfg.Notices()
 	if !c.mayRead(access.AllNames) {
 		list, omitted = slices.DeleteFunc(list, func(n notice.Notice) bool { return !c.mayReadNotice(&n) }), 0
+	}
+	if c.api.cfg.Accounts.CheckAny(access.ClientOf(c.r.Context()), znode.Operator) != nil {
+		for i := range list {
+			list[i].Redact()
+		}
 	}
 	revision := c.api.cfg.Revision()
 	return c.sendJSON(struct {
@@ -42,7 +49,7 @@ func (c *call) mayReadNotice(n *notice.Notice) bool {
 // noticeForClients returns a copy of n as clients see it.
 func noticeForClients(n *notice.Notice) notice.Notice {
 	shown := *n
-	shown.Since, shown.Ended = n.Since.UTC(), n.Ended.UTC()
+	shown.Since, shown.Ended, shown.Redactions = n.Since.UTC(), n.Ended.UTC(), nil
 	if n.Kind == notice.AccountShare { // its name is no lock's, and only decides who may read it
 		shown.Names = nil
 	}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -43,6 +44,20 @@ func TestNoticesAboutOtherLocksAreLeftOut(t *testing.T) {
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("the notices are %q; want %q", got, want)
+		}
+	}
+}
+
+func TestOnlyOperatorsSeeTheHostsInNotices(t *testing.T) {
+	s, _ := newAccountServer(t, func(c *Config) {
+		c.Notices = func() ([]notice.Notice, int) {
+			return notice.Find(&notice.Measurements{Leads: true, Holds: []notice.Hold{{Name: "a", Session: "7", Host: "192.0.2.7"}}}), 0
+		}
+	})
+	for role, want := range map[string]int{"viewer": 0, "user": 0, "operator": 1} {
+		_, r := s.send(s.newAccount(role, `{"role":"`+role+`","names":["*"]}`), http.MethodGet, "/v1/notices", "")
+		if text := fmt.Sprint(r); !strings.Contains(text, "has held a") || strings.Count(text, "192.0.2.7") != want {
+			t.Errorf("the role %s gets %s; want the notice, and the host %d times", role, text, want)
 		}
 	}
 }

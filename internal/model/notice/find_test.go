@@ -1,6 +1,7 @@
 package notice
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -180,6 +181,31 @@ func TestLongWaitNamesTheHostOfTheLastBlocker(t *testing.T) {
 		m.Waits = []Wait{{Name: "x", Session: "8", Waited: time.Hour, Blockers: []Blocker{{Session: "9", Holds: "x"}}, BlockerHost: host}}
 		if found := Find(m); len(found) != 1 || !strings.Contains(found[0].Fix, want) {
 			t.Errorf("notices for the host %q = %+v; want one that advises %q", host, found, want)
+		}
+	}
+}
+
+func TestRedactRemovesHostsAndAddresses(t *testing.T) {
+	const host = "192.0.2.1"
+	m := quietCluster()
+	m.Late = []LateSession{{Session: "1", Host: host}, {Session: "2", Host: host + "0"}, {Session: "3", Host: host + "0"}}
+	m.Holds = []Hold{{Name: "x", Session: "4", Owner: "ann", Held: time.Hour, Host: host}}
+	m.Waits = []Wait{{Name: "x", Session: "5", Waited: time.Hour, Blockers: []Blocker{{Session: "4", Holds: "x"}}, BlockerHost: host}}
+	m.Mismatches = []Mismatch{{Name: "y", Client: RecipeUser{"a", "6", "", host + ":5"}, Ignored: RecipeUser{"b", "7", "", host + ":55"}}}
+	var received Report // by another member
+	sent, _ := json.Marshal(NewReport(Find(m)))
+	if err := json.Unmarshal(sent, &received); err != nil || len(received.Notices) != 5 {
+		t.Fatalf("the report is %s, %v; want five notices", sent, err)
+	}
+	for _, n := range received.Notices {
+		before := n.Text + n.Fix
+		n.Redact()
+		if !strings.Contains(before, host) || strings.Contains(n.Text+n.Fix, host) {
+			t.Errorf("Redact turns %q into %q; want the host only before", before, n.Text+n.Fix)
+		}
+		const want = "(session 6) with a does not wait for a client (session 7) with b."
+		if n.Kind == RecipeMismatch && !strings.HasSuffix(n.Text, want) {
+			t.Errorf("the text is %q; want the end %q", n.Text, want)
 		}
 	}
 }

@@ -58,6 +58,7 @@ func longHolds(m *Measurements) (found []Notice) {
 			Text: fmt.Sprintf("%s has held %s for %s, usually it is held for %s.", holder, shorten(h.Name), readable(h.Held), readable(h.Usual)),
 			Fix:  fmt.Sprintf("Check whether %s still works. If it hangs, stop it: its locks become free after its TTL.", holder+onHost(h.Host)),
 		}
+		n.addRedaction(onHost(h.Host), "")
 		if h.Waiters == 1 {
 			n.Text += " 1 client waits."
 		} else if h.Waiters > 1 {
@@ -98,6 +99,7 @@ func longWaits(m *Measurements) (found []Notice) {
 			Kind: WaitLong, Session: w.Session, Owner: shorten(w.Owner), Names: []string{w.Name}, subject: w.Name + "\x00" + w.Session,
 			Fix: "Check the last holder of this chain" + onHost(w.BlockerHost) + ". 'lockkeeper inspect --blockers' shows the current one.",
 		}
+		n.addRedaction(onHost(w.BlockerHost), "")
 		var chain strings.Builder
 		fmt.Fprintf(&chain, "%s has waited for %s for %s.", who(w.Owner, w.Session), shorten(w.Name), readable(w.Waited))
 		for j, b := range w.Blockers {
@@ -143,22 +145,30 @@ type RecipeUser struct {
 }
 
 func (u *RecipeUser) text() string {
-	details := "session " + u.Session
-	if u.Address != "" && u.Address != u.Owner {
-		details += ", at " + shorten(u.Address)
+	return fmt.Sprintf("%s (session %s%s with %s", shorten(cmp.Or(u.Owner, "a client")), u.Session, u.addressPhrase(), u.Recipe)
+}
+
+// addressPhrase returns the end of the parenthesis in the user's text. It includes the ")", so that the phrase of one
+// address is never the beginning of another's.
+func (u *RecipeUser) addressPhrase() string {
+	if u.Address == "" || u.Address == u.Owner {
+		return ")"
 	}
-	return fmt.Sprintf("%s (%s) with %s", shorten(cmp.Or(u.Owner, "a client")), details, u.Recipe)
+	return ", at " + shorten(u.Address) + ")"
 }
 
 func recipeMismatches(m *Measurements) (found []Notice) {
 	for i := range m.Mismatches {
 		x := &m.Mismatches[i]
 		text := "Two clients can hold %s at once: %s does not wait for %s."
-		found = append(found, Notice{
+		n := Notice{
 			Kind: RecipeMismatch, Session: x.Client.Session, Owner: shorten(x.Client.Owner), Names: []string{x.Name},
 			Text: fmt.Sprintf(text, shorten(x.Name), x.Client.text(), x.Ignored.text()), Fix: x.Remedy,
 			subject: x.Name + "\x00" + x.Client.Recipe + "\x00" + x.Ignored.Recipe,
-		})
+		}
+		n.addRedaction(x.Client.addressPhrase(), ")")
+		n.addRedaction(x.Ignored.addressPhrase(), ")")
+		found = append(found, n)
 	}
 	return found
 }

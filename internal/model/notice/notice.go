@@ -7,6 +7,7 @@ package notice
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -60,7 +61,8 @@ const (
 	Ran    Cause = "ran"    // the client's process was not paused, so its keepalives were delayed or lost on their way
 )
 
-// A Notice reports trouble to operators. Members send it to each other as JSON, and clients get the same fields.
+// A Notice reports trouble to operators. Members send it to each other as JSON, and clients get the same fields, except
+// Redactions.
 type Notice struct {
 	Kind    Kind      `json:"kind"`
 	Member  string    `json:"member"`            // name of the member that it is about; for a session, the one that serves it
@@ -74,8 +76,29 @@ type Notice struct {
 	Text    string    `json:"text"`
 	Fix     string    `json:"fix"` // advice
 
+	// Redactions maps each phrase of Text and Fix that has a client's host or address to a replacement without it.
+	Redactions map[string]string `json:"redactions,omitempty"`
+
 	subject string        // distinguishes notices of the same kind
 	lasts   time.Duration // how long the notice stays active if it is about a single moment, such as a jump of the clock
+}
+
+// Redact removes the clients' hosts and addresses from the texts, for a reader that may not read other clients' sessions.
+func (n *Notice) Redact() {
+	for phrase, replacement := range n.Redactions {
+		n.Text, n.Fix = strings.ReplaceAll(n.Text, phrase, replacement), strings.ReplaceAll(n.Fix, phrase, replacement)
+	}
+}
+
+// addRedaction records a phrase for Redact, unless it is empty.
+func (n *Notice) addRedaction(phrase, replacement string) {
+	if phrase == "" {
+		return
+	}
+	if n.Redactions == nil {
+		n.Redactions = map[string]string{}
+	}
+	n.Redactions[phrase] = replacement
 }
 
 // compare orders notices: active ones first, then the most serious, then the oldest.

@@ -81,9 +81,11 @@ func keepAlivesLate(m *Measurements) (found []Notice) {
 func lateHost(subject string, list []*LateSession) Notice {
 	first := slices.MinFunc(list, func(a, b *LateSession) int { return cmp.Compare(a.Session, b.Session) })
 	n := Notice{Kind: KeepAliveLate, Member: first.Member, Session: first.Session, Owner: shorten(first.Owner), subject: subject}
-	place := "the client's host"
+	const unknownPlace = "the client's host"
+	place := unknownPlace
 	if first.Host != "" {
 		place = "the host " + shorten(first.Host)
+		n.addRedaction(place, unknownPlace)
 	}
 	n.Fix = fmt.Sprintf("Look at %s. If such pauses are normal there, use a TTL of three times the longest pause.", place)
 	silent, ttl := first.Silent, first.TTL
