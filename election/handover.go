@@ -50,7 +50,7 @@ func (e *Elections) HandOver(ctx context.Context, h HandOver) (lock.ReleaseResul
 		}
 		return lock.ReleaseResult{}, err
 	}
-	candidateFound, zkClient, zkLeader, oneShot := false, false, false, false
+	candidateFound, zkClient, zkLeader := false, false, false
 	termToken, caller := h.Token, acquire.CallerOf(ctx)
 	var from lock.Contender // the leader, if the caller is another client
 	// If the function returns false, Find syncs the tree and calls it once more.
@@ -65,7 +65,6 @@ func (e *Elections) HandOver(ctx context.Context, h HandOver) (lock.ReleaseResul
 			from = lock.Describe(t, own)
 		}
 		if s, open := t.Session(h.Session); open {
-			oneShot = ownFound && attempt.EndsSession(t, own)
 			zkLeader = ownFound && !own.IsWaiting() && s.FromZooKeeper()
 		}
 		candidate, found := findCandidate(t, dir, 0, h.Candidate) // 0: of any session
@@ -98,6 +97,7 @@ func (e *Elections) HandOver(ctx context.Context, h HandOver) (lock.ReleaseResul
 	// Another hand-over may have given the candidate a new token.
 	candidateToken := e.locks.CurrentToken(h.Name, h.Candidate)
 	op := znode.Op{Kind: znode.OpHandOver, Path: dir, Czxid: int64(termToken), Successor: int64(candidateToken)}
+	op.Session.OneShot = true // the leader closes a one-shot session that has nothing but this term
 	if from.Token != 0 {
 		op.Note = attempt.ForeignNote
 	}
@@ -107,9 +107,6 @@ func (e *Elections) HandOver(ctx context.Context, h HandOver) (lock.ReleaseResul
 	}
 	switch out.Code {
 	case znode.OK:
-		if oneShot { // the session was opened for this term only
-			e.locks.CloseInBackground(h.Session)
-		}
 		return lock.ReleaseResult{Name: h.Name, Token: lock.Token(out.Results[0].Stat.Czxid), Revision: out.Revision, From: from}, nil
 	case znode.ErrImmovable:
 		return lock.ReleaseResult{}, resignInsteadError("cannot be chosen while a ZooKeeper client waits, because ZooKeeper clients do not support hand-overs")

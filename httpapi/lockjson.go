@@ -25,7 +25,7 @@ type holdBody struct {
 	Mode  lock.Mode `json:"mode,omitempty"`
 	Count int       `json:"count,omitempty"` // only for a reentrant hold that needs several releases
 	waitFields
-	OneShot  bool   `json:"one_shot,omitempty"` // the session closes with this hold
+	OneShot  bool   `json:"one_shot,omitempty"` // the session closes with its last hold
 	Repeated bool   `json:"repeated,omitempty"`
 	Value    string `json:"value,omitempty"`    // only in an election
 	Priority int64  `json:"priority,omitempty"` // only in an election

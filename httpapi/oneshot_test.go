@@ -69,7 +69,7 @@ func (u restUser) wantTokens(session any, want string) {
 	}
 }
 
-func TestOnlyTheFirstRequestClosesItsOneShotSession(t *testing.T) {
+func TestOneShotSessionClosesWithItsLastHold(t *testing.T) {
 	a, _ := newMemberAPI(t)
 	// nest takes a lock without a session, and returns the session and its tokens.
 	nest := func(u restUser, name string) (session any, tokens string) {
@@ -88,14 +88,53 @@ func TestOnlyTheFirstRequestClosesItsOneShotSession(t *testing.T) {
 				u.wantTokens(session, outer)
 			}
 		})
-		t.Run(r.kind+" around a lock closes the session", func(t *testing.T) {
+		t.Run(r.kind+" around a lock ends alone", func(t *testing.T) {
 			u, name := restUser{t, a}, fmt.Sprint("outer", i)
 			session := u.post(http.StatusOK, r.acquire+"ttl=10m", name)["session"]
-			u.post(http.StatusOK, "locks/in-%s/acquire?session=%s", name, session)
+			inner := u.post(http.StatusOK, "locks/in-%s/acquire?session=%s", name, session)
+			for range 2 {
+				u.post(http.StatusOK, fmt.Sprintf(r.release, name)+"session=%s", session)
+				u.wantTokens(session, fmt.Sprint([]any{inner["token"]}))
+			}
+			u.post(http.StatusLocked, "locks/in-%s/acquire?ttl=10m", name)
+			u.post(http.StatusOK, "locks/in-%s/release?session=%s", name, session)
+			u.wantTokens(session, "closed")
+		})
+		t.Run(r.kind+" closes the session as its last hold", func(t *testing.T) {
+			u, name := restUser{t, a}, fmt.Sprint("last", i)
+			session, _ := nest(u, "before-"+name)
+			u.post(http.StatusOK, fmt.Sprintf(r.acquire, name)+"session=%s", session)
+			u.post(http.StatusOK, "locks/before-%s/release?session=%s", name, session)
 			u.post(http.StatusOK, fmt.Sprintf(r.release, name)+"session=%s", session)
 			u.wantTokens(session, "closed")
 		})
 	}
+	t.Run("one of several locks ends alone", func(t *testing.T) {
+		u := restUser{t, a}
+		session := u.post(http.StatusOK, "multilocks/acquire?names=both&ttl=10m")["session"]
+		u.post(http.StatusOK, "locks/both/a/release?session=%s", session)
+		u.post(http.StatusLocked, "locks/both/b/acquire?ttl=10m")
+		u.post(http.StatusOK, "locks/both/b/release?session=%s", session)
+		u.wantTokens(session, "closed")
+	})
+	t.Run("a waiter keeps the session open", func(t *testing.T) {
+		u := restUser{t, a}
+		nest(u, "taken")
+		session, _ := nest(u, "before-wait")
+		waiter := u.post(http.StatusAccepted, "locks/taken/enqueue?session=%s", session)
+		u.post(http.StatusOK, "locks/before-wait/release?session=%s", session)
+		u.wantTokens(session, fmt.Sprint([]any{waiter["token"]}))
+		wantFields(t, do(t, a, http.MethodDelete, fmt.Sprint("/v1/tickets/", waiter["ticket"]), ""), http.StatusOK, nil)
+		u.wantTokens(session, "closed")
+	})
+	t.Run("an outer term is handed over alone", func(t *testing.T) {
+		u := restUser{t, a}
+		session := u.post(http.StatusOK, "elections/first/campaign?ttl=10m")["session"]
+		inner := u.post(http.StatusOK, "locks/in-term/acquire?session=%s", session)
+		next := u.post(http.StatusAccepted, "elections/first/enqueue?ttl=10m")
+		u.post(http.StatusOK, "elections/first/handover?session=%s&candidate=%.0f", session, next["token"])
+		u.wantTokens(session, fmt.Sprint([]any{inner["token"]}))
+	})
 	t.Run("an inner wait ends alone", func(t *testing.T) {
 		u := restUser{t, a}
 		nest(u, "busy")
@@ -111,10 +150,9 @@ func TestOnlyTheFirstRequestClosesItsOneShotSession(t *testing.T) {
 		u.post(http.StatusOK, "elections/e/campaign?session=%s", session)
 		next := u.post(http.StatusAccepted, "elections/e/enqueue?ttl=10m")
 		u.post(http.StatusOK, "elections/e/handover?session=%s&candidate=%.0f", session, next["token"])
-		// A hand-over closes a session in the background. So wait for the close that a later one causes.
 		last := u.post(http.StatusAccepted, "elections/e/enqueue?ttl=10m")
 		u.post(http.StatusOK, "elections/e/handover?session=%s&candidate=%.0f", next["session"], last["token"])
-		eventually(t, "the session of the second term is closed", func() bool { return u.tokensOf(next["session"]) == "closed" })
+		u.wantTokens(next["session"], "closed")
 		u.wantTokens(session, outer)
 	})
 	t.Run("outer permits stay, although their grant is newer than the inner lock", func(t *testing.T) {

@@ -65,7 +65,7 @@ type Session struct {
 	ID      ID
 	TTL     time.Duration     // as granted: the requested TTL, within the limits of Config
 	Labels  map[string]string // describe the client; must not be modified
-	OneShot bool              // opened for one hold, or one participant of a double barrier; closed when that ends
+	OneShot bool              // opened by an acquire; closed with the release of its last hold, waiter or participant
 	Opened  time.Time         // by the leader's clock
 	Owner   znode.Owner       // the connection to which it is attached, if any
 	Account string            // of the client that opened it; empty: none
@@ -100,7 +100,7 @@ type Cause string
 // How a session can end.
 const (
 	Expired Cause = "expired" // no keepalive for its TTL
-	Closed  Cause = "closed"  // by a request, or by a member when the hold of a session with OneShot has ended
+	Closed  Cause = "closed"  // by a request, or by a member when the last hold of a session with OneShot has ended
 	Unknown Cause = "unknown" // the session does not exist, and this member does not remember it
 )
 

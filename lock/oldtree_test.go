@@ -64,6 +64,47 @@ func TestLaggingMemberAnswersNothingFromItsOldTree(t *testing.T) {
 	}
 }
 
+func TestLeaderDecidesWhetherAReleaseClosesAOneShotSession(t *testing.T) {
+	t.Parallel()
+	members := membertest.Start(t, 3)
+	leader, behind := membertest.WaitLeader(t, members...), membertest.WaitFollower(t, members...)
+	// releaseUnaware releases h at a member whose tree lacks the change. It reports whether the session is still open.
+	releaseUnaware := func(t *testing.T, h lock.Hold, change func()) bool {
+		if err := behind.Store.Sync(membertest.StepContext(t)); err != nil {
+			t.Fatal(err)
+		}
+		resume := membertest.Stall(t, behind)
+		change()
+		ctx, answered := membertest.StepContext(t), make(chan struct{})
+		begun, err := behind.Locks.BeginRelease(ctx, &lock.Release{Name: h.Name, Session: h.Session}, func() { close(answered) })
+		if err != nil {
+			t.Fatal(err)
+		}
+		resume()
+		behind.Locks.Flush()
+		membertest.Receive(t, "the answer to the release", answered)
+		if _, err := begun.Finish(ctx); err != nil {
+			t.Fatal(err)
+		}
+		_, _, open := behind.Sessions.GetLocal(h.Session)
+		return open
+	}
+	t.Run("a hold that the member does not know stays", func(t *testing.T) {
+		h := acquire(t, leader, lock.Request{Name: "a", TTL: lease.MaxTTL})
+		open := releaseUnaware(t, h, func() { acquire(t, leader, lock.Request{Name: "b", Session: h.Session}) })
+		if a, b := queue(t, behind, "a").Total, queue(t, behind, "b").Total; !open || a != 0 || b != 1 {
+			t.Errorf("the session is open: %t; a has %d holders, and b has %d; want only the hold of b", open, a, b)
+		}
+	})
+	t.Run("a hold that only the member still shows keeps no session open", func(t *testing.T) {
+		h := acquire(t, leader, lock.Request{Name: "c", TTL: lease.MaxTTL})
+		acquire(t, leader, lock.Request{Name: "d", Session: h.Session})
+		if releaseUnaware(t, h, func() { release(t, leader, lock.Release{Name: "d", Session: h.Session}) }) {
+			t.Error("the session outlives its last hold")
+		}
+	})
+}
+
 func TestLeaderRejectsALateRequestOfAnEarlierConnection(t *testing.T) {
 	t.Parallel()
 	m, ctx := membertest.StartOne(t), membertest.StepContext(t)

@@ -160,7 +160,3 @@ func (l *Locker) keepAlive(ctx context.Context, kind attempt.Kind, name string, 
 	}
 	return h, err
 }
-
-// CloseInBackground closes a one-shot session in the background, after its hold has ended without a release. It
-// does not block, and it retries until the outcome is known.
-func (l *Locker) CloseInBackground(session lease.ID) { l.core.CloseInBackground(session) }

@@ -64,7 +64,7 @@ type Hold struct {
 	Ticket   string        // identifies the contender in Await and Leave, even after a hand-over has changed its token
 	TTL      time.Duration // of its session
 	Deadline time.Time     // the session cannot expire earlier, by this member's clock; zero: no keepalive was confirmed
-	OneShot  bool          // the session was opened by an acquire, and the release of this hold closes it
+	OneShot  bool          // the session is a one-shot session, which this request has opened or uses alone
 	Count    int           // unreleased acquires of a reentrant hold; 1 for other locks, 0 for permits
 	Revision int64         // of the quorum's log, as in all results
 	Repeated bool          // the request was repeated, and this is the contender of the first request
@@ -88,7 +88,7 @@ const (
 // fail with [znode.ErrRequestEnded]. Without an Attempt, it begins that request again.
 type Request struct {
 	Name       string            // a znode path without its leading slash, such as orders/42
-	Session    lease.ID          // 0: open a one-shot session, which ends with this hold
+	Session    lease.ID          // 0: open a one-shot session, which ends with its last hold
 	Generation int64             // number of the session's attachment to a connection; an old one is rejected; 0: not checked
 	TTL        time.Duration     // of the one-shot session; see [lease.Options]
 	Labels     map[string]string // of the one-shot session; see [lease.Options]

@@ -134,7 +134,7 @@
         `id`, the request is idempotent, and you can retry it at any member.
 
         Without `session`, the member opens a session, and keeps it alive while the request waits. After the response,
-        send keepalives yourself. The leave request closes the session.
+        send keepalives yourself. The leave request closes the session, unless you have acquired something else in it.
       parameters:
         - $ref: "#/components/parameters/QuerySession"
         - $ref: "#/components/parameters/QueryGeneration"

@@ -49,7 +49,7 @@
         warning: {$ref: "#/components/schemas/Warning"}
         deadline: {$ref: "#/components/schemas/Deadline"}
         deadline_after_ms: {$ref: "#/components/schemas/DeadlineAfter"}
-        one_shot: {type: boolean, description: The session was opened for this participant and is closed when it leaves.}
+        one_shot: {type: boolean, description: "The session was opened for this participant. It closes with its last participant, hold or waiter."}
         repeated: {type: boolean, description: The request is a retry of one that had already succeeded.}
         revision: {$ref: "#/components/schemas/Revision"}
     Written:

@@ -11,16 +11,12 @@ tags:
       ### One-shot sessions
 
       An acquire without `session` opens a [one-shot session](http-api.md#one-shot-sessions), and its response has the
-      field `one_shot`. You can acquire more locks in that session, but you must then release the first lock last. To
-      release locks in any order, open a session yourself first. In a one-shot session, a release has these effects:
+      field `one_shot`. You can acquire more locks in that session, and release them in any order. A release ends only
+      the hold that it names, also if one request has [acquired several locks](#acquire-several-locks).
 
-      - **Releasing the hold that opened the session closes the session, and ends all its other holds.** If the opening
-        request [acquired several locks](#acquire-several-locks), releasing any one of them closes the session.
-      - Releasing a hold that you acquired later ends only that hold.
-      - The opening hold also ends alone if its token changed while it waited, or if a retry joined the queue anew. A waiter gets its token when it joins the
-        queue, and normally keeps it. But semaphore permits, for example, get a new token when they are granted after a
-        wait.
-      - Releasing the session's only remaining hold always closes the session.
+      The session closes when you release or hand over its last hold, or remove its last waiter or participant. A later
+      acquire in that session gets `session_lost`. If the last one ends otherwise, for example by a forced release, the
+      session can stay open until it expires.
 
       ### Reservations
 
@@ -106,6 +102,7 @@ tags:
 
       - The locks `deploy` and `deploy/eu` are independent.
       - The lock and the election `deploy` share one queue.
+      - The lock and the semaphore `deploy` do not exclude each other.
       - The lock and the barrier `deploy` are independent, with one exception: while the lock is held, members refuse to
         [close the barrier](#barriers). A closed barrier blocks its waiters.
       - The barrier and the [data](#data) `deploy` are one znode: writing the data closes the barrier, and opening the
@@ -132,7 +129,8 @@ tags:
       which always work. `release` and `keepalive` usually still accept the waiter's old token. In two cases they return
       `not_held` instead, and **the permits stay held:**
 
-      - The member has restarted or reloaded its data since the grant.
+      - The member has restarted or reloaded its data since the grant. The error then says that the session holds
+        permits with another token.
       - The release has `force`. Read the semaphore again, and send the new token.
 
       If a ZooKeeper client deletes one permit's znode, the whole hold ends.

@@ -148,10 +148,20 @@ func (c *Core) isOnlyAttempt(a *Acquisition) (only bool) {
 	return only
 }
 
-// CloseInBackground closes a one-shot session without blocking. It retries until the outcome is known.
+// CloseIfUnused closes a one-shot session unless it has a hold, a waiter or a participant. It can be repeated. The
+// errors are those of [store.Store.Do].
+func (c *Core) CloseIfUnused(ctx context.Context, session lease.ID) error {
+	inUse := false
+	c.store.View(func(t *znode.Tree, _ int64) { inUse = t.NumEphemerals(session) > 0 })
+	if inUse { // the release of that znode closes the session
+		return nil
+	}
+	op := znode.Op{Kind: znode.OpCloseSession, Session: znode.Session{OneShot: true}}
+	_, err := c.store.Do(ctx, &znode.Request{Session: session, Ops: []znode.Op{op}})
+	return err
+}
+
+// CloseInBackground is CloseIfUnused without blocking. It retries until the outcome is known.
 func (c *Core) CloseInBackground(session lease.ID) {
-	c.Do(func(ctx context.Context) error {
-		_, err := c.store.Do(ctx, &znode.Request{Session: session, Ops: []znode.Op{{Kind: znode.OpCloseSession}}})
-		return err
-	})
+	c.Do(func(ctx context.Context) error { return c.CloseIfUnused(ctx, session) })
 }

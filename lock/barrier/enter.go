@@ -22,7 +22,7 @@ type Entry struct {
 	ID         string            // the participant's name, needed to repeat the request; empty: a UUID, derived from RequestID if that is set
 	RequestID  string            // identifies the participant's entry into one round; empty: none
 	Attempt    int               // see [lock.Request]
-	Session    lease.ID          // 0: open a one-shot session, which ends when the participant leaves
+	Session    lease.ID          // 0: open a one-shot session, which Leave closes unless it is still in use
 	Generation int64             // sequence number of the session's connection, see [znode.Owner]; an old number is rejected; 0: not checked
 	TTL        time.Duration     // of the one-shot session; see [lease.Options]
 	Labels     map[string]string // of the one-shot session

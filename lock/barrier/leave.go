@@ -36,8 +36,8 @@ type Exit struct {
 // the result. After [store.ErrUnavailable], the participant may still be there: repeat the call.
 //
 // As in Curator, the participant with the lowest name keeps its znode while Leave waits for the others. Curator
-// clients wait for the deletion of that znode, and so for all participants. If Enter has opened the session (a
-// one-shot session), it is closed when Leave ends.
+// clients wait for the deletion of that znode, and so for all participants. A one-shot session is closed when
+// Leave ends, unless it has another participant, a hold or a waiter.
 func (b *Barriers) Leave(ctx context.Context, x Exit, wait time.Duration) (ParticipantState, error) {
 	dir, err := lock.Path(x.Name)
 	if err != nil {
@@ -68,13 +68,14 @@ func (b *Barriers) Leave(ctx context.Context, x Exit, wait time.Duration) (Parti
 		return ParticipantState{}, err
 	}
 	if e.oneShot {
-		if _, err := b.sessions.Close(ctx, e.Session, znode.Owner{}); err != nil {
+		if err := b.core.CloseIfUnused(ctx, e.Session); err != nil {
 			b.core.CloseInBackground(e.Session)
 		}
 	}
-	p := ParticipantState{Name: x.Name, ID: x.ID, Session: x.Session, OneShot: e.oneShot, Repeated: e.Token == 0}
+	p := ParticipantState{Name: x.Name, ID: x.ID, Session: x.Session, Repeated: e.Token == 0}
 	b.store.View(func(t *znode.Tree, revision int64) {
 		p.Participants, p.Revision = countParticipants(t, dir), revision
+		p.OneShot = e.oneShot && t.NumEphemerals(e.Session) == 0
 	})
 	return p, nil
 }
@@ -84,7 +85,7 @@ type departure struct {
 	attempt.Contender
 	request Exit
 	client  *access.Client // that sent the request; nil: the listener requires no account
-	oneShot bool           // the session ends with this Leave
+	oneShot bool           // this Leave closes the session, unless it has other znodes
 	ttl     time.Duration  // of a one-shot session; 0: the client sends the keepalives
 }
 
@@ -106,10 +107,10 @@ func (b *Barriers) findParticipant(ctx context.Context, e *departure) error {
 		}
 		switch n, ok := t.Get(e.Path); {
 		case !ok:
-			e.oneShot = open && s.OneShot && t.NumEphemerals(e.Session) == 0
+			e.oneShot = open && s.OneShot
 		case e.request.Token != 0 && n.Czxid() != int64(e.request.Token): // a later round uses the id, and maybe the session
 		default:
-			otherSession, e.Token, e.oneShot = n.Owner() != e.Session, n.Czxid(), attempt.EndsSession(t, n)
+			otherSession, e.Token, e.oneShot = n.Owner() != e.Session, n.Czxid(), open && s.OneShot
 		}
 	})
 	switch {
@@ -210,14 +211,14 @@ func (b *Barriers) deleteParticipant(ctx context.Context, e *departure) error {
 	return err
 }
 
-// leaveInBackground deletes the participant without blocking the caller, and closes a one-shot session. It retries
+// leaveInBackground deletes the participant without blocking the caller, and closes an unused one-shot session. It retries
 // until the outcome is known. If this member dies first, the end of the session deletes the participant.
 func (b *Barriers) leaveInBackground(e *departure) {
 	b.core.Do(func(ctx context.Context) error {
 		r := acquire.Release{Release: attempt.Release{Contender: e.Contender, WithToken: e.Token}}
 		state, err := b.core.Release(access.WithClient(ctx, e.client), &r)
 		if err == nil && e.oneShot && state == attempt.Done {
-			_, err = b.store.Do(ctx, &znode.Request{Session: e.Session, Ops: []znode.Op{{Kind: znode.OpCloseSession}}})
+			err = b.core.CloseIfUnused(ctx, e.Session)
 		}
 		return err
 	})

@@ -142,7 +142,7 @@ func (a *Acquire) Next(t *znode.Tree) Step {
 	case a.cleanup.callerGone:
 		return a.cleanUp(t)
 	case a.verdict == Refused && a.cleanup.removed && a.mustCloseSession(t):
-		return a.send(toCloseSession, CleanUp, znode.Op{Kind: znode.OpCloseSession})
+		return a.closeSession()
 	case a.verdict != 0:
 		return Step{State: a.verdict}
 	case a.meetsOtherOwner(t):

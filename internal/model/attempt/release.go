@@ -71,19 +71,34 @@ func (r *Release) Next(t *znode.Tree) Step {
 		op.Note = ForeignNote
 		return r.write(n, op)
 	}
+	if r.Kind == Participant { // its session stays open while it waits for the others to leave
+		return r.write(n, op, r.readyOp(closeIfEmpty))
+	}
+	if s, ok := t.Session(r.Session); ok {
+		op.Session.OneShot = s.OneShot
+	}
 	if entries := Entries(OwnData(t, n)); len(entries) > 0 && r.Kind == Lock {
 		return r.releaseEntry(n, entries, op)
 	}
-	switch s, ok := t.Session(r.Session); {
-	case r.Kind == Participant:
-		return r.write(n, op, r.readyOp(closeIfEmpty))
-	case !ok, !s.OneShot, !EndsSession(t, n) && r.Rules.On(rule.KeepOuterHolds):
-		return r.write(n, op)
-	case r.Rules.On(rule.CloseOnlyWithHold):
-		// The id of a one-shot session is derived from the request id, so it may already be that of a later hold.
-		return r.write(nil, znode.Op{Kind: znode.OpCloseSession, Path: r.Path, Czxid: r.Token})
+	if op.Session.OneShot && isOnlyContender(t, n) {
+		return r.closeSession(n)
 	}
-	return r.write(nil, znode.Op{Kind: znode.OpCloseSession})
+	return r.write(n, op)
+}
+
+// closeSession returns the step that releases n, the only contender that the tree shows in a one-shot session. The leader
+// keeps the session open if it has another one. A deletion would do the same, except that a leader of version 0.11.0 would
+// leave the session of every such release to expire.
+func (r *Release) closeSession(n *znode.Node) Step {
+	op := znode.Op{Kind: znode.OpCloseSession}
+	if r.Rules.On(rule.CloseOnlyWithHold) {
+		// The id of a one-shot session is derived from the request id, so it may already be that of a later hold.
+		op.Path, op.Czxid = r.Path, r.Token
+	}
+	if r.mustEnd(n) {
+		op.Attempt = r.endOp().Attempt
+	}
+	return Step{State: Write, Session: r.Session, Ops: []znode.Op{op}}
 }
 
 // choose returns the selected znode, or nil.
@@ -136,14 +151,19 @@ func (r *Release) releaseEntry(n *znode.Node, entries []string, op znode.Op) Ste
 	return r.write(n, op)
 }
 
-// write returns the step with the operations that release n. A client that releases by its request id may not have
-// had an answer, so further attempts of its acquire may be on their way. If it numbers them, write ends the request.
+// write returns the step with the operations that release n.
 func (r *Release) write(n *znode.Node, ops ...znode.Op) Step {
-	isNumbered := func(a znode.Attempt) bool { return a.Number > 0 || a.ID == 0 }
-	if r.canEnd() && n != nil && (len(n.Attempts()) == 0 || slices.ContainsFunc(n.Attempts(), isNumbered)) {
+	if r.mustEnd(n) {
 		ops = append(ops, r.endOp())
 	}
 	return Step{State: Write, Session: r.Session, Ops: ops}
+}
+
+// mustEnd reports whether the release of n must end its request. A client that releases by its request id may not have
+// had an answer, so further attempts of its acquire may be on their way. The leader can reject them if they are numbered.
+func (r *Release) mustEnd(n *znode.Node) bool {
+	isNumbered := func(a znode.Attempt) bool { return a.Number > 0 || a.ID == 0 }
+	return r.canEnd() && (len(n.Attempts()) == 0 || slices.ContainsFunc(n.Attempts(), isNumbered))
 }
 
 func (r *Release) canEnd() bool { return r.RequestID != "" && !r.Force && !r.ended }
@@ -184,22 +204,11 @@ func (r *Release) Outcome(out *znode.Outcome) {
 	}
 }
 
-// EndsSession reports whether the release of n, a holder, waiter or participant, closes its session. That must be a
-// one-shot session, which n's request has opened or uses alone. A tree that has a later request's znode also has the
-// first one's, so it may be old.
-//
-// The oldest znode need not be the first request's: a grant of permits and a hand-over replace a waiter's znode by a
-// newer one. The locks, permits and aliases of one request have one czxid.
-func EndsSession(t *znode.Tree, n *znode.Node) bool {
-	s, ok := t.Session(n.Owner())
-	if !ok || !s.OneShot {
-		return false
-	}
-	if n.Czxid() == s.Czxid {
-		return true
-	}
-	for path := range t.Ephemerals(s.ID) {
-		if other, _ := t.Get(path); other.Czxid() != n.Czxid() {
+// isOnlyContender reports whether n's session has only n and the aliases or permits that are deleted with it. These have
+// n's czxid and parent. The other locks of a request for several have only its czxid.
+func isOnlyContender(t *znode.Tree, n *znode.Node) bool {
+	for path := range t.Ephemerals(n.Owner()) {
+		if other, _ := t.Get(path); other.Czxid() != n.Czxid() || other.Parent() != n.Parent() {
 			return false
 		}
 	}

@@ -32,6 +32,7 @@ var (
 	multiLock   = recipe{dirs: []string{"/a", "/b"}, infix: "-lock-"}
 	permits     = recipe{kind: attempt.Permits, dirs: []string{"/s/leases"}}
 	outerLock   = recipe{dirs: []string{"/a"}, infix: "-lock-", oneShot: true, outer: true}
+	outerLocks  = recipe{dirs: []string{"/a", "/c"}, infix: "-lock-", oneShot: true, outer: true}
 	outerPermit = recipe{kind: attempt.Permits, dirs: []string{"/s/leases"}, oneShot: true, outer: true}
 	innerLock   = recipe{dirs: []string{"/b"}, infix: "-lock-", inner: true}
 	keyedLock   = recipe{dirs: []string{"/a"}, infix: "-lock-", oneShot: true, sharesID: true}

@@ -34,6 +34,7 @@ var (
 	oneShots     = []recipe{oneShot, oneShot, mutex}
 	nestedLocks  = []recipe{outerLock, innerLock, mutex}
 	nestedInWait = []recipe{outerPermit, innerLock, permits}
+	nestedInMany = []recipe{outerLocks, innerLock, mutex}
 	keyedLocks   = []recipe{keyedLock, keyedLock, mutex}
 	candidates   = []recipe{candidate, candidate, candidate}
 	multiLocks   = []recipe{multiLock, multiLock, multiLock}
@@ -119,9 +120,6 @@ func (w *world) checkHold(r *request, h attempt.Contender) {
 		if h.Kind == attempt.Participant || !h.Kind.Waits(n) {
 			return
 		}
-	}
-	if s, open := w.tree.Session(h.Session); r.inner && (!open || s.Czxid > token) { // it ends with the outer request's session
-		return
 	}
 	if !w.forced[grant{h.Dir, token}] {
 		w.fail("%s %s with token %d for request %s, but it does not", lostHold, h.Dir, token, r.id)
@@ -213,6 +211,7 @@ func TestNoRaceSimulation(t *testing.T) {
 		"mutexes": mutexes, "readers and writers": readersAnd, "reentrant": reentrants, "one-shot sessions": oneShots,
 		"elections": candidates, "several locks": multiLocks, "semaphores": semaphores, "double barriers": participants,
 		"nested locks": nestedLocks, "a lock in the session of permits": nestedInWait, "one request id for two owners": keyedLocks,
+		"a lock in the session of several": nestedInMany,
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, s := range []scenario{{}, {migrates: true}, {numbered: true}, {migrates: true, numbered: true}} {
@@ -255,7 +254,7 @@ func TestNoRaceRulesTakenOut(t *testing.T) {
 		{"an acquire without a request id closes the one-shot session of a ticket's hold", without(rule.RespectWaits), scenario{recipes: oneShots}, lostHold},
 		{"an attempt leads again after a hand-over", without(rule.RememberHandOvers), scenario{recipes: candidates, numbered: true}, backAgain},
 		{"an attempt takes the lock after the release of a ticket's hold", without(rule.WaitStandsForRequest), scenario{recipes: mutexes, numbered: true}, backAgain},
-		{"the release of an inner lock ends the outer one", without(rule.KeepOuterHolds), scenario{recipes: nestedLocks}, lostHold},
+		{"a release ends another hold of its one-shot session", without(rule.KeepOtherHolds), scenario{recipes: nestedLocks}, lostHold},
 		{"two owners with one request id get the same hold", without(rule.CompareOwners), scenario{recipes: keyedLocks}, sharedHold},
 		{"a late release closes the one-shot session of the next hold", without(rule.CloseOnlyWithHold), scenario{recipes: oneShots}, lostHold},
 	} {

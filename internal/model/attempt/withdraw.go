@@ -37,6 +37,11 @@ func (a *Acquire) mustCloseSession(t *znode.Tree) bool {
 	return a.ownsSession() && !a.cleanup.sessionClosed && (a.ignoresTickets() || t.NumEphemerals(a.Parts[0].Session) == 0)
 }
 
+// closeSession returns the step that closes the attempt's own session, unless the leader has a znode of it.
+func (a *Acquire) closeSession() Step {
+	return a.send(toCloseSession, CleanUp, znode.Op{Kind: znode.OpCloseSession, Session: znode.Session{OneShot: !a.ignoresTickets()}})
+}
+
 // ignoresTickets reports whether the attempt assumes that no other one uses its znodes. Only the simulation does that.
 func (a *Acquire) ignoresTickets() bool { return !a.Repeatable && a.Rules.Off(rule.RespectWaits) }
 
@@ -106,7 +111,7 @@ func (a *Acquire) cleanUp(t *znode.Tree) Step {
 		}
 	}
 	if a.mustCloseSession(t) {
-		return a.send(toCloseSession, CleanUp, znode.Op{Kind: znode.OpCloseSession})
+		return a.closeSession()
 	}
 	return Step{State: Done}
 }

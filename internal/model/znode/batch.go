@@ -151,8 +151,11 @@ func (b *Batch) Evaluate(r *Request, zxid, now int64) (code Code, used bool) {
 	if code == OK && b.waitsForAPart() {
 		code = ErrRequestEnded
 	}
-	if code != OK {
+	switch {
+	case code != OK:
 		b.reject(code)
+	case len(r.Ops) > 0 && r.Ops[0].closesUnusedSession():
+		b.closeIfUnused()
 	}
 	b.endRequest()
 	return code, b.zxidUsed

@@ -18,6 +18,31 @@ func (b *Batch) countEphemerals(s *batchSession) int {
 	return n
 }
 
+// hasEphemerals reports whether a session has an ephemeral, with the changes so far. It stops at the first one.
+func (b *Batch) hasEphemerals(id SessionID) bool {
+	if b.createdEphemerals(id) != nil {
+		return true
+	}
+	if entry := b.tree.sessionEntries[id]; entry != nil {
+		for n := range entry.ephemerals.all {
+			if b.findEarlier(id, n.path) != nil {
+				return true
+			}
+		}
+	}
+	if b.previous == nil {
+		return false
+	}
+	if created := b.previous.createdEphemerals(id); created != nil {
+		for n := range created.all {
+			if b.findEarlier(id, n.path) != nil {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // earlierEphemerals returns the paths of a session's ephemerals that existed before this batch. If the
 // session is closing, it returns at most CloseLimit of them, and all is false if more are left.
 func (b *Batch) earlierEphemerals(s *batchSession) (paths []string, all bool) {

@@ -130,14 +130,57 @@ func (b *Batch) closeSession(op *Op) Code {
 	if !b.isOpen(s.record) {
 		return ErrSessionExpired
 	}
-	if op.Path != "" {
-		if n := b.find(op.Path); n == nil || n.Czxid != op.Czxid {
-			return ErrNoNode
+	b.sessionID = id
+	switch {
+	case op.Path != "":
+		return b.releaseBeforeClose(op)
+	case op.Session.OneShot:
+		b.addChange(Unchanged) // Evaluate calls closeIfUnused
+	default:
+		b.endSession(s, op.Note == ForcedCloseNote)
+	}
+	return OK
+}
+
+// releaseBeforeClose deletes the hold or waiter that an [OpCloseSession] names. Like a close, it needs no permission
+// from an ACL.
+func (b *Batch) releaseBeforeClose(op *Op) Code {
+	n := b.find(op.Path)
+	if n == nil || n.Czxid != op.Czxid || n.Owner != b.sessionID {
+		return ErrNoNode
+	}
+	dir, _ := Split(n.path)
+	b.removeWithRelated(b.find(dir), n, op.Note)
+	if b.hasEphemerals(b.sessionID) { // the session stays open, so it must reject late attempts of the request
+		b.rememberRepeated(b.sessionID, n.Attempts)
+		if op.Attempt.Key != 0 {
+			b.rememberEnded(b.sessionID, op.Attempt.Key)
 		}
 	}
-	b.sessionID = id
-	b.endSession(s, op.Note == ForcedCloseNote)
 	return OK
+}
+
+// closesUnusedSession reports whether a request that begins with op ends with closeIfUnused.
+func (op *Op) closesUnusedSession() bool {
+	if op.Kind == OpCloseSession {
+		return op.Session.OneShot || op.Path != ""
+	}
+	return op.Session.OneShot && (op.Kind == OpDelete || op.Kind == OpHandOver)
+}
+
+// closeIfUnused closes the request's session if it is a one-shot session without ephemerals. Only the leader can decide
+// that: a member's tree may lack a hold that another member has already returned, or still show one that is released.
+func (b *Batch) closeIfUnused() {
+	if record, _ := b.Session(b.sessionID); !b.isOpen(record) || !record.OneShot {
+		return
+	}
+	switch s := b.session(b.sessionID); {
+	case !b.hasEphemerals(s.id):
+		b.setRecord(s, nil)
+		b.addChange(SessionClosed).SideEffect = true
+	case b.Rules.Off(rule.KeepOtherHolds):
+		b.endSession(s, false)
+	}
 }
 
 // setRecord replaces a session's record. Nil deletes the session.

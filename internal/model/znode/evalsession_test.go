@@ -334,3 +334,59 @@ func TestClosingSessionIsNeitherAttachedNorGrantedPermits(t *testing.T) {
 		t.Error("the waiter has got a permit")
 	}
 }
+
+func TestOneShotSessionClosesWithItsLastZnode(t *testing.T) {
+	oneShot := Session{OneShot: true}
+	for name, release := range map[string]func(hold Result) []Op{
+		"a close that names the hold": func(hold Result) []Op {
+			return []Op{{Kind: OpCloseSession, Path: hold.Path, Czxid: hold.Stat.Czxid}}
+		},
+		"a deletion": func(hold Result) []Op {
+			return []Op{{Kind: OpDelete, Path: hold.Path, Version: -1, Session: oneShot}}
+		},
+		"a deletion, and then a close": func(hold Result) []Op {
+			return []Op{remove(hold.Path), {Kind: OpCloseSession, Session: oneShot}}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newTestTree(t)
+			w.must(Op{Kind: OpOpenSession, Session: Session{ID: 1, OneShot: true}})
+			w.open(2)
+			// end reports whether the session is still open.
+			end := func(id SessionID, hold Result) bool {
+				for _, op := range release(hold) {
+					w.mustAs(id, op)
+				}
+				if w.exists(hold.Path) {
+					t.Errorf("%s still exists", hold.Path)
+				}
+				_, open := w.tree.Session(id)
+				return open
+			}
+			first, last := w.mustAs(1, enqueue(1, Attempt{})), w.mustAs(1, permits(idOf(2), 2, 2))
+			if !end(1, first) || !w.exists(last.Path) {
+				t.Fatal("the release of the first hold has ended the second")
+			}
+			if end(1, last) {
+				t.Error("the one-shot session outlives its last hold")
+			}
+			if !end(2, w.mustAs(2, enqueue(3, Attempt{}))) {
+				t.Error("an ordinary session is closed with its last hold")
+			}
+		})
+	}
+}
+
+func TestCloseForAHoldKeepsAHoldOfItsBatch(t *testing.T) {
+	w := newTestTree(t)
+	w.must(Op{Kind: OpOpenSession, Session: Session{ID: 1, OneShot: true}})
+	hold := w.mustAs(1, enqueue(1, numbered(1)))
+	w.evaluate(&Request{Session: 1, Ops: []Op{ephemeral("/other")}})
+	release := Op{Kind: OpCloseSession, Path: hold.Path, Czxid: hold.Stat.Czxid, Attempt: Attempt{Key: someKey}}
+	w.mustAs(1, release)
+	if w.exists(hold.Path) || !w.exists("/other") {
+		t.Errorf("the released hold exists: %t, the other one: %t", w.exists(hold.Path), w.exists("/other"))
+	}
+	w.mustReject(ErrNoNode, Request{Session: 1, Ops: []Op{release}})
+	w.mustReject(ErrRequestEnded, Request{Session: 1, Ops: []Op{enqueue(1, numbered(2))}})
+}

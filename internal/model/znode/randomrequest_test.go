@@ -86,6 +86,7 @@ func drawOp(t *rapid.T) Op {
 			op.Path = rapid.SampledFrom(lockPaths).Draw(t, "queue entry")
 		}
 		op.Own = rapid.IntRange(0, 5).Draw(t, "own") == 0
+		op.Session.OneShot = rapid.Bool().Draw(t, "close an unused session")
 		op.TreatDirectoryAsMissing = rapid.Bool().Draw(t, "keep the directory")
 	case OpSetData:
 		op.Data = rapid.SampledFrom(someData).Draw(t, "data")
@@ -97,6 +98,7 @@ func drawOp(t *rapid.T) Op {
 		op.Node = rapid.SampledFrom([]Kind{Persistent, Ephemeral}).Draw(t, "knows kinds")
 	case OpOpenSession, OpAttachSession, OpCloseSession:
 		op.Session = Session{ID: SessionID(rapid.IntRange(0, 4).Draw(t, "id"))}
+		op.Path, op.Session.OneShot = "", rapid.Bool().Draw(t, "one-shot")
 		op.Session.Owner.Member = rapid.Uint64Range(0, 2).Draw(t, "owner")
 		if op.Kind == OpOpenSession && rapid.Bool().Draw(t, "from ZooKeeper") {
 			op.Session.Labels = map[string]string{"door": "zookeeper"}

@@ -32,7 +32,8 @@ const (
 	// OpCreate creates a znode. Fields: Path, Data, ACL, Node, Sequential, TTL, Parents, Protected,
 	// KazooAlias, LockDelay, TreatDirectoryAsMissing, Attempt, Limit.
 	OpCreate OpKind = iota + 1
-	// OpDelete deletes a znode. Fields: Path, Version, Czxid, Own, TreatDirectoryAsMissing, Note.
+	// OpDelete deletes a znode. Fields: Path, Version, Czxid, Own, TreatDirectoryAsMissing, Note. If it is the first
+	// operation and has Session.OneShot, the request also closes its one-shot session if that has no ephemeral left.
 	OpDelete
 	// OpSetData sets the data of a znode. Fields: Path, Data, Version, Czxid, Own, TreatDirectoryAsMissing, Attempt.
 	OpSetData
@@ -54,9 +55,15 @@ const (
 	// the session's current Owner, it raises the TTL instead.
 	OpAttachSession
 	// OpCloseSession closes a session and deletes its ephemerals. If there are many, this takes several batches, and the
-	// client gets its answer after the last one. Fields: Session.ID, where 0 means the request's session. With Path,
-	// it fails with [ErrNoNode] unless that znode has the czxid Czxid.
+	// client gets its answer after the last one. Fields: Session.ID, where 0 means the request's session.
 	// If Note is that of a forced close, the deletions have it too.
+	//
+	// With Session.OneShot or Path, it closes only a one-shot session that has no ephemeral left. With Path, it first
+	// deletes that znode, as OpDelete does, and ends the request Attempt.Key, as OpEndRequest does. It fails with
+	// [ErrNoNode] unless the session has that znode with the czxid Czxid.
+	//
+	// A leader of version 0.11.0 closes the session with all its ephemerals, and ignores Session.OneShot in all
+	// operations but OpOpenSession. So a member sends these forms only if its tree shows no other hold or waiter.
 	OpCloseSession
 	// OpFence raises the fence called Path to the token Czxid. It fails with [ErrStaleToken] if the
 	// fence has seen a higher one.
@@ -68,7 +75,8 @@ const (
 	// of the writer, which must belong to the request's session, and Czxid.
 	OpDowngrade
 	// OpHandOver passes the lock Path from its holder, which has the token Czxid and belongs to the request's
-	// session, to the waiter with the token Successor. The holder's deletion gets Note. It fails with
+	// session, to the waiter with the token Successor. The holder's deletion gets Note. Session.OneShot is as for
+	// OpDelete. It fails with
 	//   - [ErrNotHolder] if there is no such holder,
 	//   - [ErrNoNode] if the waiter is gone,
 	//   - [ErrImmovable] if any waiter cannot get a new znode, such as a ZooKeeper client's, or if the holder is such a client,
@@ -181,7 +189,7 @@ type Session struct {
 	ID       SessionID
 	TTL      time.Duration // how long the session lives without keepalives; negative while it is closing
 	Owner    Owner
-	OneShot  bool              // opened for one hold, or one participant of a double barrier; closed when that ends
+	OneShot  bool              // opened by an acquire; closed with the release of its last hold, waiter or participant
 	Protocol Protocol          // of the client that opened it
 	Account  string            // of that client; empty: none
 	Origin   Origin            // of the client that opened it, or that last attached it to a connection

@@ -12,9 +12,9 @@ import (
 )
 
 // nest takes a lock without a session, and a second lock in the session of the first. It releases them in either order. The
-// release of the inner lock must keep the outer one. That of the outer lock closes the session.
+// first release must keep the other lock, and the second one must close the session.
 func nest(s *sequence) {
-	prefix, innerFirst, by := s.prefix+s.tag(), s.chance(70), oneOf(s, "token", "request_id", "ticket")
+	prefix, innerFirst, by := s.prefix+s.tag(), s.chance(50), oneOf(s, "token", "request_id", "ticket")
 	release := func(ctx context.Context, h clustertest.Hold) error {
 		if by == "ticket" {
 			return s.rest.Do(ctx, http.MethodDelete, "/v1/tickets/"+h.Ticket, nil, 0, &struct{}{})
@@ -31,24 +31,21 @@ func nest(s *sequence) {
 		if err != nil {
 			return err
 		}
+		first, last := outer, inner
 		if innerFirst {
-			if err := release(ctx, inner); !isEnded(err) {
-				return err
-			}
-			if left, err := s.rest.SessionHolds(ctx, outer.Session); ctx.Err() == nil && (len(left) != 1 || left[0].Token != outer.Token) {
-				s.contradict("after the release of the inner lock, its session has %v (error: %v); want the outer lock", left, err)
-			}
+			first, last = inner, outer
 		}
-		if err := release(ctx, outer); !isEnded(err) {
+		if err := release(ctx, first); !isEnded(err) {
 			return err
 		}
-		if outer.Attempts > 1 && !innerFirst { // a withdrawn attempt may have opened the session, which then ends with its last hold
-			if err := release(ctx, inner); !isEnded(err) {
-				return err
-			}
+		if left, err := s.rest.SessionHolds(ctx, outer.Session); ctx.Err() == nil && (len(left) != 1 || left[0].Token != last.Token) {
+			s.contradict("after the release of %s, its session has %v (error: %v); want the other lock", first.Name, left, err)
+		}
+		if err := release(ctx, last); !isEnded(err) {
+			return err
 		}
 		if left, err := s.rest.SessionHolds(ctx, outer.Session); err == nil {
-			s.contradict("after the release of the outer lock, its session is open and has %v", left)
+			s.contradict("after the release of both locks, their session is open and has %v", left)
 		}
 		return nil
 	})

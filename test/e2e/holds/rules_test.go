@@ -177,10 +177,10 @@ var missingRules = []struct{ rule, file, old, new, failure string }{
 		failure: "has not forwarded the release",
 	},
 	{
-		rule: "the release of an inner lock keeps a one-shot session",
-		file: "internal/model/attempt/release.go",
-		old:  "other.Czxid() != n.Czxid() {", new: "false && other.Czxid() != n.Czxid() {",
-		failure: "want the outer lock",
+		rule: "a release keeps the other holds of a one-shot session",
+		file: "internal/model/znode/evalsession.go",
+		old:  "case b.Rules.Off(rule.KeepOtherHolds):", new: "default:",
+		failure: "want the other lock",
 	},
 }
 
