@@ -63,6 +63,7 @@ var problems = []problem{
 	{lock.ErrNoLimit, http.StatusConflict, wire.CodeNoLimit, "The semaphore has no limit yet", false},
 	{lock.ErrLimitDiffers, http.StatusConflict, wire.CodeLimitDiffers, "The semaphore has another limit", false},
 	{lock.ErrTooManyPermits, http.StatusConflict, wire.CodeTooManyPermits, "The semaphore has fewer permits", false},
+	{lock.ErrUnknownToken, http.StatusConflict, wire.CodeNotHeld, "The session holds permits with another token", false},
 	{lock.ErrNotHeld, http.StatusConflict, wire.CodeNotHeld, "The session does not hold the lock", false},
 	{lock.ErrStaleToken, http.StatusPreconditionFailed, wire.CodeStaleToken, "The fence has seen a higher token", false},
 	{lock.ErrNoTicket, http.StatusNotFound, wire.CodeNoTicket, "The ticket has no place in the queue", false},

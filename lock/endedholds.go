@@ -143,7 +143,38 @@ func (l *Locker) endOf(c *attempt.Contender, token Token) (Token, error) {
 		token = l.ended.lastBySession[sessionLock{c.Session, c.Dir}]
 		l.mu.Unlock()
 	}
-	return token, l.endError(nameOf(c), holdKey{token, c.Dir})
+	err := l.endError(nameOf(c), holdKey{token, c.Dir})
+	if c.Kind == attempt.Permits && token != 0 && errors.Is(err, ErrNotHeld) && l.hasNewerPermits(c, token) {
+		err = ErrUnknownToken
+	}
+	return token, err
+}
+
+// ErrUnknownToken is the ErrNotHeld for a token that this member does not know, if the session holds permits of the
+// semaphore with a greater one. The token may be that of their waiter, or of an earlier hold. The tree does not show which,
+// so a member that has restarted since the grant must neither release the permits nor report that none are held.
+var ErrUnknownToken error = unknownTokenError{}
+
+type unknownTokenError struct{}
+
+func (unknownTokenError) Error() string {
+	return "this member does not know the token, but the session holds permits with a newer one; if the request had " +
+		"this token while it waited, its permits are still held: send its request_id or the token of the grant, or use its ticket"
+}
+
+func (unknownTokenError) Is(target error) bool { return target == ErrNotHeld }
+
+// hasNewerPermits reports whether c's session holds permits of c's semaphore with a greater token.
+func (l *Locker) hasNewerPermits(c *attempt.Contender, token Token) (found bool) {
+	l.store.View(func(t *znode.Tree, _ int64) {
+		for n := range t.OwnChildren(c.Session, c.Dir, "_c_") {
+			if Token(n.Czxid()) > token {
+				found = true
+				return
+			}
+		}
+	})
+	return found
 }
 
 // endOfSelected is endOf for a release. With token 0 and a request id, it selects only the contender of that request.

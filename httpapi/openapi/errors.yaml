@@ -70,7 +70,7 @@ x-errors:
     status: 409
     exit: 3
     meaning: "the session neither holds nor waits for the lock; with `force`: no session does"
-    remedy: "If the request was a release, do nothing. Otherwise stop working"
+    remedy: "If the request was a release, do nothing, unless it sent [the token of a waiter for permits](#semaphores). Otherwise stop working"
   deadlock:
     status: 409
     exit: 7
