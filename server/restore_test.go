@@ -65,60 +65,46 @@ func TestRestoreOutlastsTheSnapshotsClients(t *testing.T) {
 	}
 }
 
-func TestImportSkipsTheWaitOnlyAtTheSwitch(t *testing.T) {
+func TestImportHasNoDefaultWait(t *testing.T) {
 	t.Parallel()
-	for _, tc := range []struct {
-		name           string
-		age            time.Duration
-		restoredBefore int
-		wait           *time.Duration
-		want           time.Duration
-		err            error // the test cancels a restore that waits
-	}{
-		{name: "the switch does not wait, although the last transaction is old"},
-		{name: "a slow clock of the importing machine does not stop it", age: 5 * time.Minute},
-		{name: "nor does a fast one", age: -time.Hour},
-		{name: "a given wait is used", wait: new(time.Minute), want: time.Minute, err: context.Canceled},
-		{name: "it must outlast the sessions", wait: new(time.Second), err: ErrRestoreWait},
-		{name: "an earlier restore refuses the default", restoredBefore: 1, err: ErrRestoreWait},
-		{name: "so does an old file", age: time.Hour, err: ErrRestoreWait},
-		{name: "an old file is restored with a wait", age: time.Hour, wait: new(time.Minute), want: time.Minute, err: context.Canceled},
-		{name: "0 skips the wait", age: time.Hour, restoredBefore: 1, wait: new(time.Duration)},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
-			file := importOfAge(t, tc.age)
-			ctx, cancel := context.WithCancel(t.Context())
-			defer cancel()
-			cfg := DefaultConfig()
-			cfg.Name, cfg.DataDir = "a", t.TempDir()
-			var got time.Duration
-			info, err := RestoreSnapshotAfter(ctx, cfg, file, tc.restoredBefore, tc.wait, func(w RestoreWait) {
-				got = w.TTL
-				cancel()
-			})
-			if got != tc.want || !errors.Is(err, tc.err) {
-				t.Errorf("the restore waits %v, and returns %v; want %v and %v", got, err, tc.want, tc.err)
-			}
-			if old := tc.age == time.Hour; info.NeedsWait != old || (info.WaitMS == defaultRestoreWait.Milliseconds()) != old {
-				t.Errorf("the summary is %+v; want it to ask for the default wait: %v", info, old)
-			}
-		})
-	}
-}
-
-// importOfAge returns the path of a new import from ZooKeeper, whose file was last modified that long ago.
-func importOfAge(t *testing.T, age time.Duration) string {
-	t.Helper()
 	sources := []zkimport.Source{{DataDir: "../zkapi/zkimport/zkdata/testdata/3.8-plain"}}
 	im, err := zkimport.Load(t.Context(), sources, zkimport.Options{MaxRecordBytes: zkimport.DefaultMaxRecordBytes})
 	if err != nil {
 		t.Fatal(err)
 	}
 	file := filepath.Join(t.TempDir(), "snapshot")
-	if err := errors.Join(im.Write(t.Context(), file), os.Chtimes(file, time.Time{}, time.Now().Add(-age))); err != nil {
+	if err := im.Write(t.Context(), file); err != nil {
 		t.Fatal(err)
 	}
-	return file
+	for _, tc := range []struct {
+		name string
+		wait *time.Duration
+		want time.Duration
+		err  error // the test cancels a restore that waits
+	}{
+		{name: "the default is refused", err: ErrRestoreWait},
+		{name: "0 skips the wait", wait: new(time.Duration)},
+		{name: "a given wait is used", wait: new(time.Minute), want: time.Minute, err: context.Canceled},
+		{name: "it must outlast the sessions", wait: new(time.Second), err: ErrRestoreWait},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			cfg := DefaultConfig()
+			cfg.Name, cfg.DataDir = "a", t.TempDir()
+			var got time.Duration
+			info, err := RestoreSnapshotAfter(ctx, cfg, file, 0, tc.wait, func(w RestoreWait) {
+				got = w.TTL
+				cancel()
+			})
+			if got != tc.want || !errors.Is(err, tc.err) {
+				t.Errorf("the restore waits %v, and returns %v; want %v and %v", got, err, tc.want, tc.err)
+			}
+			if !info.NeedsWait || info.WaitMS != defaultRestoreWait.Milliseconds() {
+				t.Errorf("the summary is %+v; want it to ask for the default wait", info)
+			}
+		})
+	}
 }
 
 // snapshotWithSession opens one more session at m, and returns the path of a new snapshot.

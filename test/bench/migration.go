@@ -65,7 +65,7 @@ func (b *bench) restoreCluster(ctx context.Context, cluster *system, file string
 // restoreMember creates a member's data directory from a snapshot.
 func (b *bench) restoreMember(ctx context.Context, file string, cfg childConfig) error {
 	args := []string{
-		"snapshot", "restore", file, "--name", cfg.Name, "--data-dir", filepath.Join(cfg.Dir, "data"),
+		"snapshot", "restore", file, "--wait=0", "--name", cfg.Name, "--data-dir", filepath.Join(cfg.Dir, "data"),
 		"--peer-listen", fmt.Sprintf("127.0.0.1:%d", cfg.Ports.Peer),
 	}
 	if cfg.Cluster != "" {

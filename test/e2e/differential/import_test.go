@@ -90,7 +90,7 @@ func checkImport(t *testing.T, apache zktest.Ensemble, seed uint64) {
 	want := inspectImport(t, ours, file, apache[0].Address, holder)
 	apache.Kill()
 
-	ours.Restore(t, file)
+	ours.Restore(t, file, "--wait=0")
 	if diff := cmp.Diff(want, inspectImport(t, ours, file, ours.Members[0].ZooKeeper, holder)); diff != "" {
 		t.Errorf("seed %d: the trees differ (-ZooKeeper +Lockkeeper):\n%s", seed, diff)
 	}

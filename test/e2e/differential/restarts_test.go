@@ -222,7 +222,7 @@ func (e *busyEnsemble) checkImport(t *testing.T, indexes []int, voters int, ackn
 	ours := clustertest.NewCluster(clustertest.NewMember(t, "m1", flags(t)...))
 	file := filepath.Join(t.TempDir(), "locks.snapshot")
 	t.Logf("ZooKeeper has %d znodes; the import reports:\n%s", len(want), e.runImport(t, ours, originals, file))
-	ours.Restore(t, file)
+	ours.Restore(t, file, "--wait=0")
 	got := readTree(t, dialAsSuper(t, ours.Members[0].ZooKeeper))
 	if diff := gocmp.Diff(want, got); diff != "" {
 		t.Errorf("the trees differ (-ZooKeeper +Lockkeeper):\n%s", diff)

@@ -52,7 +52,7 @@ func TestImportedSessionKeepsItsLock(t *testing.T) {
 	m, dir := c.Members[0], t.TempDir()
 	imported, backup := filepath.Join(dir, "imported"), filepath.Join(dir, "backup")
 	c.MustRun(t, "import", "zookeeper", zooKeeperFiles, "--out", imported)
-	c.Restore(t, imported)
+	c.Restore(t, imported, "--wait=0")
 
 	if _, err := zktest.Dial(m.ZooKeeper, time.Minute, session, importedZxid+1); !errors.Is(err, zktest.ErrClosed) {
 		t.Errorf("a client that has seen a later zxid gets %v; want a closed connection", err)
@@ -102,7 +102,7 @@ func TestSecondRestoreOfAnImportWaits(t *testing.T) {
 	c := clustertest.NewCluster(clustertest.NewMember(t, "m1"))
 	m, file := c.Members[0], filepath.Join(t.TempDir(), "imported")
 	c.MustRun(t, "import", "zookeeper", zooKeeperFiles, "--out", file)
-	r := c.Run(t, "snapshot", "restore", file, "--restored-before=1", "--data-dir", m.DataDir)
+	r := c.Run(t, "snapshot", "restore", file, "--data-dir", m.DataDir)
 	if r.Code != 2 || !strings.Contains(r.Err, "give --wait 1m5s") || !strings.Contains(r.Err, "give --wait 0") {
 		t.Fatalf("a restore without --wait = %+v; want a usage error that names both waits", r)
 	}
@@ -151,7 +151,8 @@ func TestImportVerifyOverTLS(t *testing.T) {
 	}
 	c.MustRun(t, "cert", "create", dir, "--member", "m1=127.0.0.1", "--client", "checker")
 	c.MustRun(t, "import", "zookeeper", zooKeeperFiles, "--out", file("imported"))
-	c.MustRun(t, "snapshot", "restore", file("imported"), "--name", m.Name, "--data-dir", m.DataDir, "--peer-listen", m.Peer, "--tls-dir", file("m1"))
+	c.MustRun(t, "snapshot", "restore", file("imported"), "--wait=0", "--name", m.Name, "--data-dir", m.DataDir,
+		"--peer-listen", m.Peer, "--tls-dir", file("m1"))
 	m.AddFlags("--tls-dir", file("m1"))
 	m.Restart(t)
 	clustertest.Eventually(t, clustertest.WaitTimeout, "the log names the setting that imported clients need", func() bool {

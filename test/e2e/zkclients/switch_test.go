@@ -44,7 +44,7 @@ func switchOver(t *testing.T, apache zktest.Ensemble, c *clustertest.Cluster) {
 	apache.Kill()
 	file := filepath.Join(t.TempDir(), "locks.snapshot")
 	c.MustRun(t, append([]string{"import", "zookeeper", "--out", file}, apache.ImportArgs()...)...)
-	c.Restore(t, file)
+	c.Restore(t, file, "--wait=0")
 	c.MustRun(t, "import", "verify", file, "--zookeeper", c.Members[0].ZooKeeper, "--timeout", "1m")
 }
 
