@@ -75,6 +75,12 @@ func TestTLSRates(t *testing.T) {
 	checkRatio(t, report, "tls, hot: hand-overs", "without TLS")
 }
 
+func TestMemoryReportsBothLayoutsOfSessions(t *testing.T) {
+	report := runScaledScenario(t, "memory", "0.01")
+	checkFigures(t, report, "one session for each stream # MiB # MiB # MiB")
+	checkFigures(t, report, "a session for each hold # MiB # MiB # MiB")
+}
+
 func TestFootprintReportsMemoryAndDisk(t *testing.T) {
 	report := runScaledScenario(t, "footprint", "0.01")
 	after := checkFigures(t, report, "after the cycles # MiB # MiB # MiB")
