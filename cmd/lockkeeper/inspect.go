@@ -163,6 +163,10 @@ func printLock(w io.Writer, l *lockView, now time.Time) error {
 		others := l.Holders[1:] // the first one is l.Holder
 		for i := range others {
 			h := &others[i]
+			if h.isDelayed() {
+				fmt.Fprintf(table, "lock-delay of:\t%s (until %s)\ttoken %d\n", h.who(), h.DelayedUntil.Format(time.RFC3339), h.Token)
+				continue
+			}
 			address, keepAlive := h.clientCells()
 			fmt.Fprintf(table, "also held by:\t%s (for %s)\ttoken %d\tsession %s\taddress %s\tlast keepalive %s\n",
 				h.who(), h.heldFor(now), h.Token, terminal.Printable(h.Session), address, keepAlive)

@@ -105,6 +105,7 @@ func showBarrier(ctx context.Context, w io.Writer, cfg *clientConfig, c *restcli
 	if !b.Since.IsZero() { // else it was opened just now
 		fmt.Fprintf(table, "closed by:\t%s\n", terminal.Printable(b.Owner))
 		fmt.Fprintf(table, "since:\t%s (%s)\n", b.Since.Format(time.RFC3339), terminal.Ago(time.Now(), b.Since))
+		fmt.Fprintln(table, "waiters:\tunknown, because a barrier does not record them")
 	}
 	return table.Flush()
 }

@@ -29,16 +29,20 @@ type queueEntry struct {
 	SinceUnknown  bool      `json:"since_unknown,omitempty"` // the lock may have been granted after Since
 	Reservation   bool      `json:"reservation,omitempty"`   // holders only
 	ReservedUntil time.Time `json:"reserved_until,omitzero"` // zero: not known
+	DelayedUntil  time.Time `json:"rests_until,omitzero"`    // end of the lock-delay
 
 	client *sessionView // a holder's session; nil: not read
 }
 
 func (e *queueEntry) who() string { return whoText(e.Owner, e.Session) }
 
+// isDelayed reports whether the entry is that of an expired holder, during its lock-delay.
+func (e *queueEntry) isDelayed() bool { return e.State == "resting" }
+
 // holderText is who for a holder in a list. It marks a lock-delay and a reservation.
 func (e *queueEntry) holderText(now time.Time) string {
 	switch {
-	case e.State == "resting":
+	case e.isDelayed():
 		return e.who() + " (expired; lock-delay)"
 	case !e.Reservation:
 		return e.who()
@@ -55,7 +59,10 @@ func (e *queueEntry) heldFor(now time.Time) string {
 
 // heldForCell is heldFor for a table.
 func (e *queueEntry) heldForCell(now time.Time) string {
-	if e.SinceUnknown {
+	switch {
+	case e.isDelayed():
+		return "-"
+	case e.SinceUnknown:
 		return e.heldFor(now)
 	}
 	return terminal.Ago(now, e.Since)
@@ -69,8 +76,12 @@ func (e *queueEntry) sinceText() string {
 	return e.Since.Format(time.RFC3339)
 }
 
-// printSince prints the row with the start of the hold.
+// printSince prints the row with the start of the hold, or with the end of its lock-delay.
 func (e *queueEntry) printSince(table io.Writer, now time.Time) {
+	if e.isDelayed() {
+		fmt.Fprintf(table, "until:\t%s\n", e.DelayedUntil.Format(time.RFC3339))
+		return
+	}
 	text := e.heldForCell(now)
 	if e.SinceUnknown {
 		text += "; this member knows only when the holder joined the queue"

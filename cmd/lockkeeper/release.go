@@ -226,6 +226,8 @@ func (d *releaseResult) text(semaphore bool, now time.Time) string {
 	switch {
 	case d.From == nil:
 		return fmt.Sprintf("%s taken (token %d)", subject, d.Token)
+	case d.From.isDelayed():
+		return fmt.Sprintf("%s: the lock-delay of %s was ended (token %d)", subject, d.From.who(), d.Token)
 	case d.From.Since.IsZero():
 		return fmt.Sprintf("%s: queue place taken from %s, who waited for %s (token %d)", subject, d.From.who(), terminal.DurationText(now, d.From.Enqueued), d.Token)
 	}

@@ -2,7 +2,7 @@
 import { useLayoutEffect, useRef, useState } from './vendor/hooks.js'
 import { ApiError, forceClose, get, may, pathOf, request, shared } from './api.js'
 import { Client } from './liveness.js'
-import { html, nameOf, Problem } from './parts.js'
+import { html, nameOf, Problem, reveal } from './parts.js'
 import { canChange, service } from './service.js'
 
 /**
@@ -33,10 +33,10 @@ const Failure = ({ error, inDoubt }) => html`<${Problem} error=${error} />
 /**
  * A dialog that asks before an action. submit sends the request, and returns a sentence that describes its result. Escape
  * closes the dialog, and the browser returns the focus to the button that opened it. Nothing can cancel a request that was
- * sent, so the page shows its result even if the dialog has closed. live means that its content changes while it is open. That
- * content must come before the fields.
+ * sent, so the page shows its result even if the dialog has closed, with its title and the subject that the title lacks. live
+ * means that its content changes while it is open. That content must come before the fields.
  */
-export function Dialog({ title, button, danger, live, submit, close, children }) {
+export function Dialog({ title, subject, button, danger, live, submit, close, children }) {
   const dialog = useRef()
   const [error, setError] = useState()
   const [busy, setBusy] = useState(false)
@@ -52,20 +52,21 @@ export function Dialog({ title, button, danger, live, submit, close, children })
     dialog.current.showModal()
     return () => { ended.current = true }
   }, [])
+  const action = html`<strong><bdi>${title}</bdi>${subject && html`: <bdi>${subject}</bdi>`}</strong>`
   const send = async event => {
     event.preventDefault()
     if (busy) return
     setBusy(true)
     setError(undefined)
-    outcome.set(html`<p class="stale">… <bdi>${title}</bdi>: the request was sent, and cannot be cancelled.</p>`)
+    outcome.set(html`<p class="stale">… ${action}. The request was sent, and cannot be cancelled.</p>`)
     try {
       const result = await submit(Object.fromEntries(new FormData(event.target)))
       outcome.set(result && html`<p class="ok">✓ <bdi>${result}</bdi></p>`)
       end()
     } catch (problem) {
       inDoubt.current ||= !!problem.uncertain
-      const failure = html`<p><strong><bdi>${title}</bdi></strong></p><${Failure} error=${problem} inDoubt=${inDoubt.current} />`
-      outcome.set(ended.current || inDoubt.current ? failure : undefined)
+      const failure = html`<div ref=${reveal}><p>${action}</p><${Failure} error=${problem} inDoubt=${inDoubt.current} /></div>`
+      outcome.set(ended.current && problem.status !== 401 || inDoubt.current ? failure : undefined)
       setError(problem)
       setBusy(false)
     }
@@ -138,7 +139,7 @@ export function ForceRelease({ kind, name, client, next, reload, close }) {
     if (!unaware) return result
     return `${result} ${closeSession ? 'Its session was closed.' : 'Its session is open, so it does not know that.'}`
   }
-  return html`<${Dialog} danger live title=${title} button=${button} submit=${submit} close=${close}>
+  return html`<${Dialog} danger live title=${title} subject=${name} button=${button} submit=${submit} close=${close}>
     <p><bdi class="name">${name}</bdi> ${relation}</p>
     <${Client} brief warns=${holds} client=${seen} />
     ${holds && html`<p>${next ? html`<strong><bdi>${nameOf(next)}</bdi></strong> ${isShared ? 'is first in the queue' : 'gets it next'}.` : 'Nobody waits for it.'}${' '}

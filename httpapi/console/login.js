@@ -2,7 +2,9 @@
 import { useLayoutEffect, useRef, useState } from './vendor/hooks.js'
 import { askForLogin, get, loginNeeded, me, request } from './api.js'
 import { forgetOutcome } from './actions.js'
-import { Heading, html, Problem } from './parts.js'
+import { Heading, html, Problem, reveal } from './parts.js'
+import { showsSecret } from './secrets.js'
+import { service } from './service.js'
 
 /**
  * Leaves the login form.
@@ -22,7 +24,7 @@ export function Login() {
   const asked = useRef()
   useLayoutEffect(() => {
     asked.current = get('whoami').then(setGuest, problem => setRefused(problem.status === 401))
-  }, [])
+  }, [service.use().answers])
   const login = async event => {
     event.preventDefault()
     const { secret } = Object.fromEntries(new FormData(event.target))
@@ -55,6 +57,9 @@ export function Identity() {
   const [error, setError] = useState()
   const identity = me.use()
   const logout = async () => {
+    if (showsSecret()) { // removing it could lose the only copy, and leaving it would give it to the browser's next user
+      return setError({ message: 'You are still logged in, because the page shows a new secret.', fix: 'Copy and hide the secret, and log out again.' })
+    }
     setError(undefined)
     try {
       await request('DELETE', 'login')
@@ -65,8 +70,9 @@ export function Identity() {
     askForLogin()
   }
   const account = identity?.accounts[0]
+  useLayoutEffect(() => setError(undefined), [account?.account])
   if (!identity || identity.open) return null
   if (!account) return html`<span>No account (${identity.role}) <button type="button" onClick=${askForLogin}>Log in</button></span>`
   return html`<span><bdi>${account.account}</bdi> (${identity.role}) <button type="button" onClick=${logout}>Log out</button></span>
-    ${error && html`<${Problem} error=${error} />`}`
+    ${error && html`<div class="refusal" ref=${reveal}><${Problem} error=${error} /></div>`}`
 }

@@ -19,7 +19,7 @@ export function Age({ since }) {
 /** How long a client has held its lock. A member that has not seen the grant knows only when the client joined the queue. */
 export function HeldFor({ client }) {
   if (!client || client.state === 'resting') return '–'
-  return html`${client.since_unknown && 'at most '}<${Age} since=${client.since} />`
+  return html`${client.since_unknown && html`<span class="bound">at most </span>`}<${Age} since=${client.since} />`
 }
 
 /** The sentence that explains the words "at most" of HeldFor. */
@@ -140,6 +140,14 @@ export function Table({ items, total, noun, isPart = items.length < total, capti
         i === 0 ? html`<th key=${i} scope="row" class=${head[i][1]}>${cell}</th>` : html`<td key=${i} class=${head[i][1]}>${cell}</td>`)}</tr>`)}
     </tbody>
   </table></div>`
+}
+
+/**
+ * Scrolls to an element when it appears. Use it as the ref of a message that the user must not miss.
+ * @param {Element | null} element
+ */
+export function reveal(element) {
+  element?.scrollIntoView({ block: 'nearest' })
 }
 
 /** An error, with the advice of the member. */

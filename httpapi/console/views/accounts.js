@@ -43,30 +43,35 @@ export function Accounts() {
   const close = () => setDialog(undefined)
   const path = name => `accounts/${encodeURIComponent(name)}`
   const unchanged = account => ({ 'If-Match': `"${account.version}"` })
-  const outdated = error => { // the dialog shows an earlier version of the account
+  // The dialog shows an earlier version of the account. This request may have changed it: after a broken connection, browsers
+  // and proxies repeat a request by themselves.
+  const outdated = (error, fix) => {
     if (error.code !== 'bad_version') throw error
     loaded.reload()
-    throw Object.assign(error, { final: true })
+    throw Object.assign(new ApiError(error.status, { detail: 'The account has changed since this dialog was opened.', fix }), { final: true, uncertain: true })
   }
+  const outdatedWithSecret = error => outdated(error, 'If this request has changed it, the new secret is lost. Create another one.')
   const newSecret = async (name, grace) => {
-    const answer = await request('POST', `${path(name)}/secrets`, { grace }, false, unchanged(dialog.account)).catch(outdated)
+    const answer = await request('POST', `${path(name)}/secrets`, { grace }, false, unchanged(dialog.account)).catch(outdatedWithSecret)
     showSecret(name, answer.secret)
     await loaded.reload()
     return ''
   }
   const save = async ({ name, role, names, note }) => {
     const old = dialog.account
+    const isListed = accounts.some(listed => listed.account === name)
     const fields = { role, names: old && names === textOf(old.names) ? old.names || [] : listOf(names), note, certificates: old?.certificates, claims: old?.claims, required_claims: old?.required_claims, new_secret: !old }
     const answer = await request('PUT', path(name), fields, false, old ? unchanged(old) : { 'If-None-Match': '*' }).catch(error => {
-      if (!old && error.code === 'bad_version') throw new ApiError(409, { detail: `The account ${name} exists already`, fix: 'change it, or create a new secret for it' })
-      return outdated(error)
+      if (!old && isListed && error.code === 'bad_version') throw new ApiError(409, { detail: `The account ${name} exists already`, fix: 'change it, or create a new secret for it' })
+      return old ? outdated(error) : outdatedWithSecret(error)
     })
     if (!old) showSecret(name, answer.secret)
     await loaded.reload()
     return old ? `${name} was changed.` : ''
   }
   const remove = async () => {
-    await request('DELETE', path(dialog.account.account), undefined, false, unchanged(dialog.account)).catch(outdated)
+    await request('DELETE', path(dialog.account.account), undefined, false, unchanged(dialog.account))
+      .catch(error => error.code === 'no_account' || outdated(error))
     await loaded.reload()
     return `${dialog.account.account} was removed. Its sessions expire.`
   }

@@ -34,7 +34,7 @@ export function Barrier({ name }) {
       : html`<span class="badge ok">open</span> Clients do not wait here.`}</p>`}
     ${closed && !onlyDouble && html`<p>Clients that wait at a barrier are not recorded, so this page cannot show whether any do.</p>`}
     ${double?.total > 0 && html`${!onlyDouble && html`<h2>Double barrier</h2>`}<${Participants} double=${double} />`}
-    ${action && html`<${Dialog} title=${opens ? 'Open the barrier' : 'Close the barrier'} button=${opens ? 'Open' : 'Close the barrier'} submit=${change} close=${() => setAction('')}>
+    ${action && html`<${Dialog} title=${opens ? 'Open the barrier' : 'Close the barrier'} subject=${name} button=${opens ? 'Open' : 'Close the barrier'} submit=${change} close=${() => setAction('')}>
       ${opens ? html`<p>All clients that wait at <bdi class="name">${name}</bdi> continue.</p>` : html`<p>Clients will wait at <bdi class="name">${name}</bdi> until someone opens it.</p>
         <label>Owner <span class="quiet">who closes it</span> <input name="owner" ...${requiredText} autofocus /></label>`}
     <//>`}`

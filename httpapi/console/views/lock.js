@@ -50,7 +50,7 @@ export function Lock({ name }) {
   const notices = service.use().notices.filter(n => !isOfJobs(n) && n.names?.includes(name) || holder && n.session === holder.session)
   return html`
     <${NameHeading} name=${name} kind=${job && 'job'}>
-      ${lock && html`<${Action} kind=${failed && !holder ? 'danger wide' : 'danger'} off=${!holder && 'Nobody holds it'} onClick=${() => setReleasing(holder)}>Force release…<//>`}
+      ${lock && html`<${Action} kind=${failed && !holder ? 'danger wide' : 'danger'} off=${!holder && 'Nobody holds it'} onClick=${() => setReleasing(holder)}>${lock.state === 'resting' ? 'End the lock-delay…' : 'Force release…'}<//>`}
     <//>
     <${Loading} ...${loaded} />
     ${lock && html`
@@ -79,13 +79,14 @@ export function Lock({ name }) {
 /** The answer to most questions, in a sentence. */
 function Summary({ lock }) {
   useSecond()
-  const { holder } = lock
+  const readers = (lock.holders || []).filter(c => c.state === 'held') // a reader in its lock-delay holds nothing
+  const holder = readers[0] || lock.holder
   const first = lock.waiters[0]
-  const resting = lock.state === 'resting'
+  const resting = holder?.state === 'resting'
   return html`<p class="summary">
     ${!holder && html`<span class="badge ok">free</span> Nobody holds it.`}
     ${holder && resting && html`<span class="badge warn">lock-delay</span> The session of <${Who} inSentence client=${holder} /> expired. Nobody gets the lock for another <${DelayLeft} client=${holder} />.`}
-    ${holder && !resting && html`<span class="badge">${holder.reservation ? 'reservation' : 'held'}</span> <${Who} inSentence client=${holder} /> has held it for <strong><${HeldFor} client=${holder} /></strong>${lock.holders && `, together with ${count(lock.holders.length - 1, 'other reader')}`}.${unknownStart(holder)}`}
+    ${holder && !resting && html`<span class="badge">${holder.reservation ? 'reservation' : 'held'}</span> <${Who} inSentence client=${holder} /> has held it for <strong><${HeldFor} client=${holder} /></strong>${readers.length > 1 && `, together with ${count(readers.length - 1, 'other reader')}`}.${unknownStart(holder)}`}
     ${holder?.reservation && html` It is reserved<strong>${reservedUntil(holder) || ' until its TTL ends'}</strong>, unless it is renewed or released.`}
     ${' '}${lock.waiting > 0 ? html`<strong>${count(lock.waiting, 'client waits', 'clients wait')}</strong>${first && html`, the first for <strong><${Age} since=${first.enqueued} /></strong>`}.` : holder && 'Nobody waits.'}
   </p>`

@@ -32,7 +32,7 @@ export function Semaphore({ name }) {
         : html`<p class="summary">There is no such semaphore: it has no limit yet.</p>`}
       <${History} history=${history} />`}
     ${releasing && html`<${ForceRelease} kind="semaphores" name=${name} client=${releasing} next=${semaphore.waiters[0]} reload=${loaded.reload} close=${() => setReleasing(undefined)} />`}
-    ${changing && html`<${Dialog} title="Set the limit" button="Set the limit" submit=${change} close=${() => setChanging(false)}>
+    ${changing && html`<${Dialog} title="Set the limit" subject=${name} button="Set the limit" submit=${change} close=${() => setChanging(false)}>
       <p>A lower limit takes no permits back. A client that waits for more permits than the limit blocks all behind it.</p>
       <label>Permits <input name="permits" type="number" min="1" max="2147483647" required autofocus defaultValue=${semaphore.limit || ''} /></label>
     <//>`}`

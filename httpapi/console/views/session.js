@@ -21,9 +21,12 @@ export function Session({ name: id }) {
   const ended = loaded.error?.code === 'session_lost'
   const notices = service.use().notices.filter(n => n.session === id)
   const close = async () => {
-    await forceClose(id)
+    const result = await forceClose(id).then(() => 'was closed', error => {
+      if (error.code !== 'session_lost') throw error
+      return 'has ended' // perhaps by this request, if the browser has repeated it
+    })
     await loaded.reload()
-    return `The session ${id} was closed. Its holds and waits have ended.`
+    return `The session ${id} ${result}. Its holds and waits have ended.`
   }
   const action = session && html`<${Action} kind="danger" off=${ended && 'It has ended'} onClick=${() => setClosing(true)}>Close the session…<//>`
   return html`
@@ -46,7 +49,7 @@ export function Session({ name: id }) {
             h.state === 'waiting' ? html`<${Age} since=${h.enqueued} />` : html`<${HeldFor} client=${h} />`, html`<bdi class="who">${h.owner || '–'}</bdi>`]} />
         ${holds.length < total && limit < 1000 && html`<p><button type="button" onClick=${() => setLimit(1000)}>Show more</button></p>`}
       </section>`}
-    ${closing && html`<${Dialog} danger live title="Close the session" button="Close the session" submit=${close} close=${() => setClosing(false)}>
+    ${closing && html`<${Dialog} danger live title="Close the session" subject=${id} button="Close the session" submit=${close} close=${() => setClosing(false)}>
       <p>Its client loses everything that the session holds, and its places in queues. Make sure that the client has stopped.</p>
       ${!loaded.error && html`<${AliveWarning} session=${session} who="The client" />`}
       <ul>${holds.slice(0, 8).map(h => html`<li key=${h.name + h.token}><bdi class="name">${h.name}</bdi></li>`)}${total > 8 && html`<li>and ${number(total - 8)} more</li>`}</ul>

@@ -102,6 +102,9 @@ func TestLoginShowsWhatTheRoleAllows(t *testing.T) {
 			p.click("Save")
 			p.wait("limited was changed", "orders, my team/stock", "only the note changes")
 			p.checkAccounts()
+			p.click("Hide")
+			p.waitGone("lk_billing_")
+			p.click("Hide")
 		}
 		if stored := evaluate[string](p, `JSON.stringify(localStorage) + document.cookie`); strings.Contains(stored, "lk_") {
 			t.Errorf("scripts can read the secret in %s", stored)

@@ -25,15 +25,22 @@ func TestOwnNewSecretStaysUntilItIsHidden(t *testing.T) {
 
 	secret := evaluate[string](p, `document.querySelector(".secret code").innerText`)
 	p.logIn(secret)
+	p.run(chromedp.EmulateViewport(1200, 300))
 	p.click("New account")
+	p.run(chromedp.Evaluate(`scrollTo(0, document.body.scrollHeight)`, nil))
 	p.fill("name", "billing")
 	p.fill("names", "orders"+kb.Enter)
 	p.wait("The secret of billing")
+	p.waitInView(".secret + .secret code")
 	p.goTo("#/locks")
 	p.wait(secret, "lk_billing_")
 	p.click("Hide")
 	p.waitGone(secret)
-	p.wait("lk_billing_")
+	p.click("Log out")
+	p.wait("lk_billing_", "You are still logged in, because the page shows a new secret.")
+	p.click("Hide")
+	p.click("Log out")
+	p.wait("This member serves only clients with an account.")
 }
 
 // TestRemovalNamesTheOwnAccountAndTheLastAdmin opens the dialog for a user, for each of two admins, and for the last one.

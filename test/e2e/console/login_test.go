@@ -3,6 +3,7 @@
 package consoletest
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -65,6 +66,15 @@ func (p *tab) waitGone(texts ...string) {
 	}
 }
 
+// waitInView waits until an element is inside the window.
+func (p *tab) waitInView(selector string) {
+	p.Helper()
+	p.until(selector+" is in view", func() bool {
+		return evaluate[bool](p, fmt.Sprintf(`(box => box?.top >= 0 && box.bottom <= innerHeight + 1)(
+			document.querySelector(%q)?.getBoundingClientRect())`, selector))
+	})
+}
+
 // TestLoginBehindAProxyWithTLSAndAPathPrefix goes from the proxy's address to a forced release. The proxy serves nothing
 // outside its prefix, so a request that leaves the prefix is an error in the browser's console.
 func TestLoginBehindAProxyWithTLSAndAPathPrefix(t *testing.T) {
@@ -101,8 +111,11 @@ func TestLogoutLeavesNothingOfTheAccount(t *testing.T) {
 	p.wait("orders/42 was released", "Member m1")
 
 	m.Kill(t)
+	p.wait("You cannot change anything here now", "These data are") // both move the footer
+	p.run(chromedp.EmulateViewport(1200, 300))
 	p.click("Log out")
 	p.wait("You are still logged in. This member does not answer.", "ops (operator)")
+	p.waitInView("footer .problem")
 	m.Restart(t)
 	p.wait("The service works", "Receives live events")
 
@@ -120,11 +133,11 @@ func (p *tab) waitStopsReadingEvents() {
 	})
 }
 
-// TestGuestFindsBackFromTheLoginForm opens the form at a member that admits viewers, and later logs out there.
+// TestGuestFindsBackFromTheLoginForm opens the form during an outage of a member that admits viewers, and later logs out there.
 func TestGuestFindsBackFromTheLoginForm(t *testing.T) {
 	t.Parallel()
 	m := startGuarded(t, "--anonymous", "viewer")
-	p := open(t, startBrowser(t), viewOf(m.Member, "#/lock/orders/42"))
+	p := open(t, startBrowser(t), viewOf(m.Member, "#/lock/orders/42"), "status of 503", "ERR_")
 	wantSessionLinks := func(want bool) {
 		t.Helper()
 		p.wait("ann has held it")
@@ -140,7 +153,11 @@ func TestGuestFindsBackFromTheLoginForm(t *testing.T) {
 		p.wait("No account (viewer)")
 		wantSessionLinks(false)
 	}
+	p.wait("No account (viewer)")
+	m.Kill(t)
 	p.click("Log in")
+	p.wait("This member does not answer")
+	m.Restart(t)
 	continueAsGuest()
 
 	p.click("Log in")

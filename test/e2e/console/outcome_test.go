@@ -3,6 +3,8 @@
 package consoletest
 
 import (
+	"bytes"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -70,10 +72,41 @@ func TestDialogOffersNoCancelAfterSending(t *testing.T) {
 		p.fill("reason", "OPS-7"+kb.Enter)
 		p.waitMatch("dialog", `Sending…\s*Close\s*$`)
 		p.click("Close")
-		p.waitMatch(".outcome", "the request was sent, and cannot be cancelled")
+		p.waitMatch(".outcome", `Release by force: orders/42\. The request was sent, and cannot be cancelled`)
 		forward <- strings.Contains(result, "released")
 		p.waitMatch(".outcome", result)
 	}
+}
+
+// TestRepeatedRequestIsNotShownAsRefused lets a proxy send each change twice, as a browser does after a broken connection.
+func TestRepeatedRequestIsNotShownAsRefused(t *testing.T) {
+	t.Parallel()
+	m := startGuarded(t)
+	m.createAccount(t, "billing", "user")
+	console := withHandler(t, m.Member, "/v1/", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
+		if r.Method != http.MethodGet {
+			body, _ := io.ReadAll(r.Body) // if it is incomplete, the member rejects it
+			first := r.Clone(r.Context())
+			first.Body, r.Body = io.NopCloser(bytes.NewReader(body)), io.NopCloser(bytes.NewReader(body))
+			member.ServeHTTP(httptest.NewRecorder(), first)
+		}
+		member.ServeHTTP(w, r)
+	})
+	p := open(t, startBrowser(t), console+"#/accounts", "status of 401", "status of 404", "status of 412")
+	p.logIn(m.createAccount(t, "root", "admin"))
+	const secretIsLost = `(?s)the new secret is lost.*The request may have taken effect`
+	p.click("New secret for billing")
+	p.click("Create the secret")
+	p.waitMatch("dialog", secretIsLost)
+	p.click("Close")
+	p.click("New account")
+	p.fill("name", "stock")
+	p.fill("names", "stock"+kb.Enter)
+	p.waitMatch("dialog", secretIsLost)
+	p.click("Close")
+	p.click("Remove stock")
+	p.click("Remove")
+	p.wait("stock was removed")
 }
 
 // TestReasonNeedsMoreThanSpaces submits a blank reason, and then adds a text to it.

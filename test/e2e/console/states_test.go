@@ -4,6 +4,7 @@ package consoletest
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp/kb"
@@ -89,6 +90,11 @@ func TestAllViewsShowALockDelay(t *testing.T) {
 	p.waitMatch("dialog", `(?s)^End the lock-delay.*bob gets it next`)
 	p.fill("reason", "OPS-7"+kb.Enter)
 	p.wait("The lock-delay of ann on scheduler has ended.", "bob has led")
+
+	send(t, client, "POST", "/v1/locks/prices/acquire?mode=read&ttl=2s&lock_delay=30m&owner=ann", nil)
+	send(t, client, "POST", "/v1/locks/prices/acquire?mode=read&ttl=30m&owner=eve", nil)
+	p.goTo("#/lock/prices")
+	p.waitMatch(".summary", `^held eve has held it for [\dms ]+\. Nobody waits`)
 }
 
 // TestPagesClaimNothingThatIsNotRecorded opens a closed barrier, whose waiters are not recorded, and an unknown semaphore.
@@ -100,6 +106,9 @@ func TestPagesClaimNothingThatIsNotRecorded(t *testing.T) {
 	send(t, client, "PUT", "/v1/barriers/deploys?owner=ann", nil)
 	p := open(t, startBrowser(t), viewOf(c.Members[0], "#/barrier/deploys"))
 	p.wait("Clients that wait at a barrier are not recorded, so this page cannot show whether any do.")
+	if out := c.MustRun(t, "inspect", "deploys"); !strings.Contains(out, "a barrier does not record them") {
+		t.Errorf("inspect says nothing about the waiters:\n%s", out)
+	}
 	p.goTo("#/semaphore/misspelt")
 	p.wait("There is no such semaphore")
 	p.waitGone("All permits are free", "Nobody waits")
