@@ -159,7 +159,7 @@ type unknownTokenError struct{}
 
 func (unknownTokenError) Error() string {
 	return "this member does not know the token, but the session holds permits with a newer one; if the request had " +
-		"this token while it waited, its permits are still held: send its request_id or the token of the grant, or use its ticket"
+		"this token while it waited, its permits are still held: release with its request_id and no token, send the token of the grant, or use its ticket"
 }
 
 func (unknownTokenError) Is(target error) bool { return target == ErrNotHeld }

@@ -55,7 +55,7 @@ func newImportZooKeeper(a *app) *cobra.Command {
 			"majority of the servers have usable files. It keeps znodes, sequence counters, sessions and ephemeral\n" +
 			"znodes. It never changes ZooKeeper's files.\n\n" +
 			"The snapshot file appears only when it is complete, and never overwrites an existing file. The next step is\n" +
-			"'lockkeeper snapshot restore'.\n\n" +
+			"'lockkeeper snapshot restore --wait 0'.\n\n" +
 			"--check is a dry run: it writes nothing, and exits with 1 if some of the data will not work on Lockkeeper.\n\n" +
 			"The command prints the shortest session timeout. The whole cutover must take less time than that.",
 		Example: "  lockkeeper import zookeeper --check zk1/version-2 zk2/version-2 zk3/version-2 --zoo-cfg zoo.cfg\n" +

@@ -9,7 +9,7 @@
 //	growth       the cost of a cycle beside 1,000 to 100,000 locks, and memory and disk during five million cycles; some minutes
 //	storage      pauses during a checkpoint, recovery after a kill; 1 minute
 //	footprint    memory and disk during a million cycles; 1 minute
-//	memory       a member's memory with 100,000 holds; 5 minutes
+//	memory       a member's memory with 100,000 holds; 4 minutes
 //	locks        256 workers with a lock each, compared with etcd and Redis; 2 minutes
 //	hot          64 workers that want the same lock, compared with etcd and Redis; 2 minutes
 //	single       one worker, compared with two bare etcd transactions; 2 minutes

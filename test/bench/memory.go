@@ -4,60 +4,71 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 )
 
 const (
-	memoryHolds = 100_000
-	memoryWatch = 2 * time.Minute // after the acquires; a checkpoint and the removal of directories fall into this time
+	memoryHolds   = 100_000
+	memoryWorkers = 100
+	memoryWatch   = 90 * time.Second // after the acquires; a member's memory still grows in the first minute
 )
 
-// memory measures a member's memory use with many holds: all in one session, and each in its own. It runs once, whatever
-// -rounds says.
+// memory measures a member's memory use with many holds: in a session for each worker, and in a session for each hold. It
+// runs once, whatever -rounds says.
 func (b *bench) memory(ctx context.Context) error {
-	holds := b.scaleOps(memoryHolds, keepStreams)
-	var rows []string
-	for _, layout := range []struct {
-		name     string
-		sessions int
-	}{{"one session for each stream", keepStreams}, {"a session for each hold", holds}} {
-		row, err := b.measureHolds(ctx, layout.sessions, holds)
-		if err != nil {
-			return fmt.Errorf("%s: %w", layout.name, err)
-		}
-		rows = append(rows, "  "+layout.name+row)
+	holds := b.scaleOps(memoryHolds, memoryWorkers)
+	few, err := b.measureHolds(ctx, holds, true)
+	if err != nil {
+		return err
 	}
-	b.out.section(fmt.Sprintf("memory: resident memory of a member with %s holds on %d streams", formatNumber(float64(holds)), keepStreams))
-	b.out.table("  \tafter the acquires\thighest in "+formatDuration(b.scaleTime(memoryWatch))+"\tof that, without mapped files", rows...)
+	many, err := b.measureHolds(ctx, holds, false)
+	if err != nil {
+		return err
+	}
+	b.out.section(fmt.Sprintf("memory: resident memory of a member with %s holds over REST", formatNumber(float64(holds))))
+	b.out.table("  \tafter the acquires\thighest in "+formatDuration(b.scaleTime(memoryWatch))+"\tof that, without mapped files",
+		"  a session for each worker"+few, "  a session for each hold"+many)
 	return nil
 }
 
-// measureHolds lets the sessions acquire the holds at a new member, and returns the cells of their row.
-func (b *bench) measureHolds(ctx context.Context, sessions, holds int) (row string, err error) {
+// measureHolds acquires the holds at a new member, and returns the cells of their row.
+func (b *bench) measureHolds(ctx context.Context, holds int, shareSessions bool) (row string, err error) {
 	ours, err := startLockkeeper(ctx, b, 1)
 	if err != nil {
 		return "", err
 	}
 	defer func() { err = errors.Join(err, ours.close()) }()
-	pool, _, err := openSessionPool(ctx, ours.address, keepStreams, sessions)
-	if err != nil {
-		return "", err
-	}
-	ours.closers = append(ours.closers, pool.close)
-	_, err = runOps(ctx, keepStreams, holds, ours.cpu, func(ctx context.Context, caller, i int) error {
-		number := i*keepStreams + caller
-		_, err := pool.sessions[number%sessions].Mutex(fmt.Sprint("bench/held/", number)).Lock(ctx)
-		return err
-	})
-	if err != nil {
-		return "", err
-	}
 	member, ok := ours.servers[0].(*program)
 	if !ok {
 		return "", errors.New("the scenario measures the binary, so it does not work with -profile")
 	}
+	conns, queries := make([]*restConn, memoryWorkers), make([]string, memoryWorkers)
+	for i := range conns {
+		conns[i], queries[i] = newRESTConn(ours.address), "ttl="+httpTTL.String()
+		defer conns[i].close()
+		if shareSessions {
+			session, err := conns[i].openSession(ctx, httpTTL)
+			if err != nil {
+				return "", err
+			}
+			queries[i] = "session=" + session
+		}
+	}
+	_, err = runOps(ctx, memoryWorkers, holds, ours.cpu, func(ctx context.Context, worker, i int) error {
+		path := fmt.Sprintf("/v1/locks/bench/held/%d-%d/acquire?%s", worker, i, queries[worker])
+		return conns[worker].call(ctx, http.MethodPost, path, "", nil)
+	})
+	if err != nil {
+		return "", err
+	}
+	return watchMemory(ctx, member, b.scaleTime(memoryWatch))
+}
+
+// watchMemory returns the cells with a member's memory now, and at its highest within the span.
+func watchMemory(ctx context.Context, member *program, span time.Duration) (row string, err error) {
 	var first, most footprint
-	for end := time.Now().Add(b.scaleTime(memoryWatch)); err == nil && time.Now().Before(end); err = sleep(ctx, time.Second) {
+	for end := time.Now().Add(span); err == nil && time.Now().Before(end); err = sleep(ctx, time.Second) {
 		var now footprint
 		if now.memory, now.anonymous, err = processMemory(member.cmd.Process.Pid); err != nil {
 			return "", err
@@ -69,6 +80,5 @@ func (b *bench) measureHolds(ctx context.Context, sessions, holds int) (row stri
 			most = now
 		}
 	}
-	_, lost := pool.lost()
-	return fmt.Sprintf("\t%.0f MiB\t%.0f MiB\t%.0f MiB", first.memory, most.memory, most.anonymous), errors.Join(err, lost)
+	return fmt.Sprintf("\t%.0f MiB\t%.0f MiB\t%.0f MiB", first.memory, most.memory, most.anonymous), err
 }

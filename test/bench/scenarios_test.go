@@ -77,7 +77,7 @@ func TestTLSRates(t *testing.T) {
 
 func TestMemoryReportsBothLayoutsOfSessions(t *testing.T) {
 	report := runScaledScenario(t, "memory", "0.01")
-	checkFigures(t, report, "one session for each stream # MiB # MiB # MiB")
+	checkFigures(t, report, "a session for each worker # MiB # MiB # MiB")
 	checkFigures(t, report, "a session for each hold # MiB # MiB # MiB")
 }
 
