@@ -307,8 +307,11 @@ func TestSessionOfTheAdminSocketNeedsAnOperator(t *testing.T) {
 	session := hold["session"].(string)
 	for _, secret := range []string{user, ""} {
 		for _, r := range [][2]string{
-			{"POST", "/v1/locks/a/release?session=" + session}, {"POST", "/v1/locks/b/acquire?session=" + session},
-			{"POST", "/v1/sessions/" + session + "/keepalive"}, {"GET", "/v1/sessions/" + session}, {"DELETE", "/v1/sessions/" + session},
+			{"POST", "/v1/locks/a/release?session=" + session},
+			{"POST", "/v1/locks/b/acquire?session=" + session},
+			{"POST", "/v1/sessions/" + session + "/keepalive"},
+			{"GET", "/v1/sessions/" + session},
+			{"DELETE", "/v1/sessions/" + session},
 		} {
 			if status, body := s.send(secret, r[0], r[1], ""); status != http.StatusForbidden || body["needs"] != "operator" {
 				t.Errorf("%s %s as a user: %d %v; want a refusal", r[0], r[1], status, body)
