@@ -241,7 +241,8 @@ func printSemaphore(w io.Writer, s *semaphoreView, now time.Time) error {
 		for i := range s.Holders {
 			h := &s.Holders[i]
 			address, keepAlive := h.clientCells()
-			fmt.Fprintf(table, "%d\t%s\t%s\t%d\t%s\t%s\t%s\t%s\t%s\n", h.Permits, h.who(), h.heldForCell(now), h.Token, terminal.Printable(h.Protocol), terminal.Printable(h.Session), address, keepAlive, terminal.Printable(h.Reason))
+			fmt.Fprintf(table, "%d\t%s\t%s\t%d\t%s\t%s\t%s\t%s\t%s\n", h.Permits, h.who(), h.heldForCell(now), h.Token,
+				terminal.Printable(h.Protocol), terminal.Printable(h.Session), address, keepAlive, terminal.Printable(h.Reason))
 		}
 		terminal.PrintOmitted(table, s.Holding-len(s.Holders))
 		printWhyUnknown(table, s.Holders)
