@@ -110,7 +110,7 @@ type timeOnPage struct {
 	pattern string // a regular expression; its group has the seconds
 }
 
-var crashPrice = timeOnPage{"README.md", `a crash blocks a lock for up to (\d+) s`}
+var crashPrice = timeOnPage{"README.md", `a crash blocks a lock for about (\d+) s`}
 
 func (p timeOnPage) read(t *testing.T) time.Duration {
 	found := regexp.MustCompile(p.pattern).FindStringSubmatch(readPage(t, p.page))
