@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/httpapi/restframe"
+	"github.com/lockkeeper/lockkeeper/internal/network/restframe"
 )
 
 // A Client is a program's connection to the service. It uses one stream, which is a WebSocket connection, to

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/network/restframe"
 )
 
 // A rank says how urgent a request is. A stream that is full sends the lower ranks first.
@@ -27,9 +28,12 @@ func rankOf(kind wire.Kind) rank {
 	return rankOther
 }
 
+// forwardedRanks has the rank on the stream for each rank of a sidecar's request.
+var forwardedRanks = [...]rank{restframe.RankKeepAlive: rankRenewal, restframe.RankRelease: rankRelease, restframe.RankOther: rankOther}
+
 func (k *call) rank() rank {
 	if k.forwards != nil {
-		return rankOf(k.forwards.RanksAs)
+		return forwardedRanks[k.forwards.Rank]
 	}
 	return rankOf(k.kind())
 }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/httpapi/restframe"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/network/restframe"
 )
 
 // A LockOption changes how a lock, a semaphore's permits or an election's term is acquired and held. If an

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/lockkeeper/lockkeeper/httpapi/restframe"
 	"github.com/lockkeeper/lockkeeper/internal/network/memberhttp"
+	"github.com/lockkeeper/lockkeeper/internal/network/restframe"
 )
 
 // sendAttempt sends a request once. If the sidecar has chosen the request's id, it numbers the attempts, so that one which
@@ -35,7 +35,7 @@ func nextAttempt(p proxyRequest) restframe.Request {
 		}
 	}
 	r := restframe.Request{
-		Method: p.method, URI: p.path, Header: p.header, Body: p.body, RanksAs: p.ranksAs(), OnEvents: p.onEvents,
+		Method: p.method, URI: p.path, Header: p.header, Body: p.body, Rank: p.rank(), OnEvents: p.onEvents,
 		Deadline: p.retryEnd, TestsMember: p.repeatable() && !p.inDoubt, // a retry waits, because all members may be slow
 	}
 	if p.query != "" {

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/lockkeeper/lockkeeper/httpapi/restframe"
+	"github.com/lockkeeper/lockkeeper/internal/network/restframe"
 )
 
 // The sidecar watches a new hold without asking whether it still exists. The stream reports each loss, but none of the

@@ -12,8 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/httpapi/restframe"
-	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/network/restframe"
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
@@ -27,7 +26,7 @@ func (s *sidecar) serveV1(w http.ResponseWriter, r *http.Request) {
 		p.parse(r.URL.RawQuery, nil) // its wait decides whether it is a keepalive
 	}
 	slots := s.requestSlots
-	if p.ranksAs() != wire.REST {
+	if p.rank() != restframe.RankOther {
 		slots = s.releaseSlots
 	}
 	select {

@@ -12,8 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/httpapi/restframe"
-	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/network/restframe"
 	"github.com/lockkeeper/lockkeeper/sidecar/internal/ledger"
 )
 
@@ -131,15 +130,15 @@ func (p *proxyRequest) isKeepAlive() bool {
 	return p.route.effect == renewsSession || p.route.effect == reports && p.changesNothing() && p.wait() == 0
 }
 
-// ranksAs returns wire.Touch or wire.Release if the request passes others, at the sidecar's limit of requests and on the stream.
-func (p *proxyRequest) ranksAs() wire.Kind {
+// rank returns the request's rank. Keepalives and releases pass other requests, at the sidecar's limit of requests and on the stream.
+func (p *proxyRequest) rank() restframe.Rank {
 	switch e := p.route.effect; {
 	case p.isKeepAlive():
-		return wire.Touch
+		return restframe.RankKeepAlive
 	case p.method == del, e.reducesHold(), e == handsOver:
-		return wire.Release
+		return restframe.RankRelease
 	}
-	return wire.REST
+	return restframe.RankOther
 }
 
 // isForced reports whether the request is a forced release.

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/httpapi/restframe"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/network/restframe"
 	"github.com/lockkeeper/lockkeeper/test/kit/frametest"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockkeeper/lockkeeper/httpapi/restframe"
 	"github.com/lockkeeper/lockkeeper/httpapi/stream"
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
+	"github.com/lockkeeper/lockkeeper/internal/network/restframe"
 	"github.com/lockkeeper/lockkeeper/sdk/sdktest"
 	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
 )

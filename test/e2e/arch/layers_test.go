@@ -14,7 +14,7 @@ var (
 )
 
 // clientPackages are the directories that clients share with members.
-var clientPackages = []string{"httpapi/wire", "httpapi/restframe", "internal/network", "internal/system", "internal/text"}
+var clientPackages = []string{"httpapi/wire", "internal/network", "internal/system", "internal/text"}
 
 // isTestPackage reports whether a package exists for tests only. Test packages may import package testing, but must not be
 // linked into the binary.

@@ -1,7 +1,8 @@
 // Package restframe has the form in which a stream carries the REST requests of a sidecar, and their responses. See
 // docs/adr/0072.
 //
-// Programs may not import this package, because its exported names change freely.
+// The SDK's names for the sidecar take this package's types, so that programs outside the module cannot use them. Such a type
+// needs an unexported field: without one, a program could pass an unnamed struct with the same fields.
 package restframe
 
 import (
@@ -10,8 +11,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
 
 const (
@@ -77,16 +76,26 @@ type Forwarding struct {
 
 	// MaxResponseBytes limits the body of a response, unless that is an event stream.
 	MaxResponseBytes int
+
+	_ struct{} // see the package comment
 }
+
+// A Rank says how urgent a request is. The higher ranks pass the others in a full stream.
+type Rank int
+
+// The ranks of requests.
+const (
+	RankOther   Rank = iota
+	RankRelease      // other clients may wait for it
+	RankKeepAlive
+)
 
 // A Request is one attempt of a REST request.
 type Request struct {
 	Method, URI, Agent string
 	Header             http.Header
 	Body               []byte
-
-	// RanksAs is the kind of request whose priority it has in a full stream: Touch, Release, or else REST.
-	RanksAs wire.Kind
+	Rank               Rank
 
 	// OnEvents gets an event stream in parts, and may block. Its error ends the request. Forward returns the last part.
 	OnEvents func(Response) error
@@ -96,6 +105,8 @@ type Request struct {
 
 	// Deadline is the time after which the client no longer waits for a member that it has found to be slow.
 	Deadline time.Time
+
+	_ struct{} // see the package comment
 }
 
 // A Response is a member's response, or a part of an event stream.
