@@ -52,7 +52,7 @@ UNITS  = $(SLOW_UNITS) $(filter-out $(SLOW_UNITS) $(SUITES),$(ALL))
 SLOW_UNITS := ./internal/quorum ./cmd/lockkeeper ./internal/store ./sidecar ./server ./httpapi/stream ./internal/model/znode
 
 # The race detector cannot find anything in these packages, which have no goroutines.
-SEQUENTIAL := ./httpapi/wire ./internal/model/attempt ./zkapi/zkimport/zkdata ./internal/quorum/founding ./internal/store/record ./internal/store/replication ./internal/model/znode
+SEQUENTIAL := ./httpapi/wire ./internal/model/attempt ./zkapi/zkimport/zkdata ./internal/quorum/founding ./internal/store/record ./internal/store/replication ./internal/model/znode ./internal/model/watch
 RACE_UNITS  = $(filter-out $(SEQUENTIAL),$(UNITS)) $(call having,TestSystem,$(SEQUENTIAL))
 
 # These suites use the Go SDK most, and have the race detector. The others have it in "make soak".

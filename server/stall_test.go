@@ -19,6 +19,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 	"github.com/lockkeeper/lockkeeper/internal/model/notice"
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/test/kit/freeport"
 	"github.com/lockkeeper/lockkeeper/test/kit/httpcall"
@@ -31,7 +32,7 @@ func TestBlockedLeaderIsReplacedAndNamed(t *testing.T) {
 	t.Parallel()
 	for name, block := range map[string]func(m *member, wait func()){
 		"the mutex of the tree": func(m *member, wait func()) {
-			m.store.Watches(func(*znode.Tree, *znode.Watches, int64) { wait() })
+			m.store.Watches(func(*znode.Tree, *watch.Table, int64) { wait() })
 		},
 		"the mutex of the store": func(m *member, wait func()) { blockStore(t, m, wait) },
 	} {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/server"
 	"github.com/lockkeeper/lockkeeper/zkapi"
@@ -95,7 +96,7 @@ func TestCredentialsAreBounded(t *testing.T) {
 func TestWatchesAreBounded(t *testing.T) {
 	const perConnection, total = 1500, 2000 // watches; more than a closing connection removes in one step
 	path := func(i int) string { return fmt.Sprintf("/%05d", i) }
-	size := int(znode.WatchSize(path(0)))
+	size := int(watch.Size(path(0)))
 	at, stop, err := startMember(func(cfg *server.Config) {
 		cfg.ZooKeeper.MaxWatchBytes, cfg.ZooKeeper.MaxTotalWatchBytes = perConnection*size, total*size
 	})
@@ -137,7 +138,7 @@ func TestWatchesAreBounded(t *testing.T) {
 	c.do(get(jute.OpGetData, path(0), true), znode.OK) // a few watches always fit
 
 	// Clients ignore an error of setWatches, so the connection must end.
-	a.send(jute.Request{Xid: jute.XidSetWatches, Operation: jute.Operation{Op: jute.OpSetWatches}, Watches: znode.WatchLists{Exist: []string{"/more1"}}})
+	a.send(jute.Request{Xid: jute.XidSetWatches, Operation: jute.Operation{Op: jute.OpSetWatches}, Watches: watch.Lists{Exist: []string{"/more1"}}})
 	a.expectClosed()
 	for n, end := 0, time.Now().Add(testTimeout); n < perConnection; n = fill(b, n) {
 		if time.Now().After(end) {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 )
@@ -289,7 +290,7 @@ func (c *conn) answerLocal(p *call, queued bool) {
 		finish(c.server.appliedZxid.Load())
 	case usesWatches(&p.request):
 		c.everWatched.Store(true)
-		st.Watches(func(t *znode.Tree, w *znode.Watches, _ int64) {
+		st.Watches(func(t *znode.Tree, w *watch.Table, _ int64) {
 			c.answerWatchCall(p, t, w)
 			finish(t.Zxid())
 		})

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/test/kit/poll"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
@@ -204,14 +205,14 @@ func set(path, data string) jute.Operation {
 	return jute.Operation{Op: jute.OpSetData, Path: path, Data: []byte(data), Version: -1}
 }
 
-func get(op jute.Op, path string, watch bool) jute.Operation {
-	return jute.Operation{Op: op, Path: path, Watch: watch}
+func get(op jute.Op, path string, watched bool) jute.Operation {
+	return jute.Operation{Op: op, Path: path, Watch: watched}
 }
 
 // eventList returns the type and the path of each event in c.events.
-func (c *client) eventList() (list []znode.Event) {
+func (c *client) eventList() (list []watch.Event) {
 	for _, r := range c.events {
-		list = append(list, znode.Event{Type: r.Event, Path: r.Path})
+		list = append(list, watch.Event{Type: r.Event, Path: r.Path})
 	}
 	return list
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 )
@@ -38,7 +39,7 @@ func TestExpiry(t *testing.T) {
 	for ; len(deleted) < 2; <-ticker.C {
 		watcher.send(jute.Request{Xid: jute.XidPing, Operation: jute.Operation{Op: jute.OpPing}})
 		for r := watcher.nextReply(jute.OpPing); r.Xid == jute.XidEvent; r = watcher.nextReply(jute.OpPing) {
-			if r.Event == znode.NodeDeleted {
+			if r.Event == watch.NodeDeleted {
 				deleted = append(deleted, r)
 			}
 		}

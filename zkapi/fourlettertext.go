@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/internal/network/openfiles"
 	"github.com/lockkeeper/lockkeeper/internal/system/clock"
@@ -45,7 +46,7 @@ func (srv *Server) summary() (s summary) {
 		s.connections++
 		s.outstanding += c.outstanding()
 	}
-	srv.cfg.Store.Watches(func(t *znode.Tree, w *znode.Watches, _ int64) {
+	srv.cfg.Store.Watches(func(t *znode.Tree, w *watch.Table, _ int64) {
 		// One znode more, because ZooKeeper counts the root twice: as "" and as "/".
 		s.nodes, s.ephemerals, s.size, s.zxid, s.sessions = t.Len()+1, t.EphemeralCount(), t.DataSize(), t.Zxid(), t.NumSessions()
 		s.watches, s.paths, s.watchers = w.Len(), w.NumPaths(), w.NumWatchers()
@@ -311,7 +312,7 @@ func (srv *Server) watchText(key func(path, session string) (group, entry string
 
 func (srv *Server) groupWatches(key func(path, session string) (group, entry string)) map[string][]string {
 	groups := map[string][]string{}
-	srv.cfg.Store.Watches(func(_ *znode.Tree, w *znode.Watches, _ int64) {
+	srv.cfg.Store.Watches(func(_ *znode.Tree, w *watch.Table, _ int64) {
 		for path, who := range w.All() {
 			if c, ok := who.Watcher.(*conn); ok {
 				group, entry := key(path, fmt.Sprintf("0x%x", int64(c.session)))

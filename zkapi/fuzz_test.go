@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 )
@@ -22,7 +23,7 @@ func FuzzConnection(f *testing.F) {
 		{Xid: 1, Operation: create("/fuzz", jute.FlagEphemeral)},
 		{Xid: 2, Operation: get(jute.OpGetData, "/fuzz", true)},
 		{Xid: 3, Operation: jute.Operation{Op: jute.OpMulti}, Ops: []jute.Operation{set("/fuzz", "a"), remove("/fuzz")}},
-		{Xid: jute.XidSetWatches, Operation: jute.Operation{Op: jute.OpSetWatches2}, Watches: znode.WatchLists{Data: []string{"/fuzz"}}},
+		{Xid: jute.XidSetWatches, Operation: jute.Operation{Op: jute.OpSetWatches2}, Watches: watch.Lists{Data: []string{"/fuzz"}}},
 		{Xid: jute.XidPing, Operation: jute.Operation{Op: jute.OpPing}},
 		{Xid: 4, Operation: jute.Operation{Op: 999}},
 		{Xid: 5, Operation: jute.Operation{Op: jute.OpCloseSession}},

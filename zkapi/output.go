@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 )
 
-// Notify is part of [znode.Watcher]. It queues an event, and is called inside the store's apply loop.
-func (c *conn) Notify(e znode.Event) {
+// Notify is part of [watch.Watcher]. It queues an event, and is called inside the store's apply loop.
+func (c *conn) Notify(e watch.Event) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closeAfterOut {
@@ -24,7 +25,7 @@ func (c *conn) Notify(e znode.Event) {
 	signal(c.wakeWriter)
 }
 
-// MayRead is part of [znode.Watcher].
+// MayRead is part of [watch.Watcher].
 func (c *conn) MayRead(acl []znode.ACL) bool {
 	return c.permits(acl, *c.auth.Load(), znode.PermRead)
 }

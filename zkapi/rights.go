@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 )
@@ -227,7 +228,7 @@ func (c *conn) forbids(q *jute.Operation, auth []znode.Credential, t *znode.Tree
 
 // removeForbidden removes the watches that the client may not have. Watches in lists.Data need only the right for
 // exists, which is weaker than that for getData, because some of them were set by exists.
-func removeForbidden(lists *znode.WatchLists, auth []znode.Credential, t *znode.Tree) {
+func removeForbidden(lists *watch.Lists, auth []znode.Credential, t *znode.Tree) {
 	for _, list := range []*[]string{&lists.Data, &lists.Exist} {
 		*list = slices.DeleteFunc(*list, func(path string) bool { return !t.MaySee(auth, path) })
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/access"
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/server"
 	"github.com/lockkeeper/lockkeeper/test/kit/certtest"
@@ -165,7 +166,7 @@ func TestEveryOperationChecksTheName(t *testing.T) {
 	creation := func(op jute.Op, flags int32) jute.Operation {
 		return jute.Operation{Op: op, Path: "/secret/new", ACL: znode.OpenACL, Flags: flags, TTL: 1000}
 	}
-	lists := znode.WatchLists{
+	lists := watch.Lists{
 		Data: []string{"/secret/a", "/secret/none"}, Exist: []string{"/secret/a"}, Children: []string{"/secret", "/"},
 		Persistent: []string{"/secret"}, Recursive: []string{"/", "/secret"},
 	}
@@ -253,7 +254,7 @@ func TestWatchesRevealNoOtherNames(t *testing.T) {
 	since := super.do(create("/w/mine", 0), znode.OK).Zxid
 	c.do(get(jute.OpExists, "/w", true), znode.OK)
 	all := []string{"/", "/w", "/w/mine", "/w/other", znode.AccountsPath}
-	c.call(jute.Request{Operation: jute.Operation{Op: jute.OpSetWatches2}, Since: since, Watches: znode.WatchLists{
+	c.call(jute.Request{Operation: jute.Operation{Op: jute.OpSetWatches2}, Since: since, Watches: watch.Lists{
 		Data: []string{"/w"}, Exist: []string{"/w/other"}, Children: all, Persistent: all, Recursive: all,
 	}})
 	if len(c.events) > 0 {
@@ -263,7 +264,7 @@ func TestWatchesRevealNoOtherNames(t *testing.T) {
 	super.do(set("/w/mine", "x"), znode.OK)
 	super.do(set("/w", "x"), znode.OK)
 	c.call(jute.Request{Operation: jute.Operation{Op: jute.OpSync, Path: "/"}})
-	want := []znode.Event{{Type: znode.NodeDataChanged, Path: "/w/mine"}, {Type: znode.NodeDataChanged, Path: "/w"}}
+	want := []watch.Event{{Type: watch.NodeDataChanged, Path: "/w/mine"}, {Type: watch.NodeDataChanged, Path: "/w"}}
 	if got := c.eventList(); !reflect.DeepEqual(got, want) {
 		t.Errorf("events %v; want %v", got, want)
 	}
@@ -284,7 +285,7 @@ func TestAccountsAreHidden(t *testing.T) {
 			for _, op := range []jute.Op{jute.OpExists, jute.OpGetData, jute.OpGetChildren, jute.OpGetACL, jute.OpGetAllChildrenNumber} {
 				c.do(get(op, path, false), znode.ErrNoAuth)
 			}
-			lists := znode.WatchLists{Data: []string{path}, Exist: []string{path}, Children: []string{znode.AccountsPath}}
+			lists := watch.Lists{Data: []string{path}, Exist: []string{path}, Children: []string{znode.AccountsPath}}
 			c.call(jute.Request{Operation: jute.Operation{Op: jute.OpSetWatches}, Watches: lists})
 			if len(c.events) > 0 {
 				t.Errorf("setWatches reports %v", c.eventList())

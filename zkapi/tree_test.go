@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 )
@@ -169,7 +170,7 @@ func TestContainersAndTTLZnodesAreRemoved(t *testing.T) {
 			c.do(syncOp("/"), znode.OK)
 			seen = append(seen, c.events...)
 		}
-		if seen[0].Event != znode.NodeDeleted || seen[1].Event != znode.NodeChildrenChanged || seen[0].Path != "/reap/used" {
+		if seen[0].Event != watch.NodeDeleted || seen[1].Event != watch.NodeChildrenChanged || seen[0].Path != "/reap/used" {
 			t.Errorf("114: got events %+v", seen)
 		}
 		waitRemoved("/reap/used")

@@ -3,6 +3,7 @@ package zkapi
 import (
 	"strings"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 )
@@ -25,13 +26,13 @@ const (
 )
 
 // answerWatchCall answers a request that uses watches. The caller has locked the tree and its watches.
-func (c *conn) answerWatchCall(p *call, t *znode.Tree, w *znode.Watches) {
+func (c *conn) answerWatchCall(p *call, t *znode.Tree, w *watch.Table) {
 	q, r := &p.request, &p.reply
 	if c.forbids(&q.Operation, p.auth, t) {
 		r.Code = znode.ErrNoAuth
 		return
 	}
-	var add znode.WatchMode
+	var add watch.Mode
 	switch q.Op {
 	case jute.OpSetWatches, jute.OpSetWatches2:
 		removeForbidden(&q.Watches, p.auth, t)
@@ -39,14 +40,14 @@ func (c *conn) answerWatchCall(p *call, t *znode.Tree, w *znode.Watches) {
 	case jute.OpAddWatch:
 		switch q.Mode {
 		case addPersistent:
-			add = znode.WatchPersistent
+			add = watch.Persistent
 		case addRecursive:
-			add = znode.WatchRecursive
+			add = watch.Recursive
 		default:
 			r.Code = znode.ErrMarshalling
 		}
 	case jute.OpCheckWatches, jute.OpRemoveWatches:
-		mode, ok := znode.ModeOf(q.Mode)
+		mode, ok := watch.ModeOf(q.Mode)
 		switch {
 		case !ok:
 			r.Code = znode.ErrMarshalling
@@ -60,9 +61,9 @@ func (c *conn) answerWatchCall(p *call, t *znode.Tree, w *znode.Watches) {
 		switch {
 		case q.Op == jute.OpExists && (r.Code == znode.OK || r.Code == znode.ErrNoNode),
 			q.Op == jute.OpGetData && r.Code == znode.OK:
-			add = znode.WatchData
+			add = watch.Data
 		case r.Code == znode.OK:
-			add = znode.WatchChildren
+			add = watch.Children
 		}
 	}
 	if add == 0 {
@@ -79,14 +80,14 @@ func (c *conn) answerWatchCall(p *call, t *znode.Tree, w *znode.Watches) {
 const minWatchBytes = 16 << 10
 
 // addWatch adds a watch, or returns the limit that it would exceed.
-func (c *conn) addWatch(w *znode.Watches, path string, m znode.WatchMode) *limitError {
+func (c *conn) addWatch(w *watch.Table, path string, m watch.Mode) *limitError {
 	if client := c.client.Load(); c.watchAccount == "" && client != nil && len(client.Accounts) > 0 {
 		c.server.watchShares.Add("", -c.watchBytes) // the watches that the client has set before its login
 		c.watchAccount = client.Accounts[0]
 		c.server.watchShares.Add(c.watchAccount, c.watchBytes)
 	}
-	switch srv, size := c.server, znode.WatchSize(path); {
-	case w.Has(path, c, znode.WatchAny):
+	switch srv, size := c.server, watch.Size(path); {
+	case w.Has(path, c, watch.Any):
 	case c.watchBytes+size > int64(srv.cfg.MaxWatches):
 		return &limitError{limitWatches, srv.cfg.MaxWatches}
 	case c.watchBytes+size <= minWatchBytes:
@@ -99,7 +100,7 @@ func (c *conn) addWatch(w *znode.Watches, path string, m znode.WatchMode) *limit
 	return nil
 }
 
-// CountWatch is part of [znode.WatchCounter].
+// CountWatch is part of [watch.Counter].
 func (c *conn) CountWatch(bytes int64) {
 	c.watchBytes += bytes
 	c.server.watchBytes += bytes
@@ -109,8 +110,8 @@ func (c *conn) CountWatch(bytes int64) {
 // setWatches sets a client's watches again after it has reconnected. The events that the client missed are
 // sent before the reply. A limit closes the connection, because clients ignore an error in this reply, and would wait
 // for events that never come.
-func (c *conn) setWatches(q *jute.Request, t *znode.Tree, w *znode.Watches) {
-	missed, rearm := znode.MissedEvents(t, q.Since, &q.Watches)
+func (c *conn) setWatches(q *jute.Request, t *znode.Tree, w *watch.Table) {
+	missed, rearm := watch.MissedEvents(t, q.Since, &q.Watches)
 	for _, again := range rearm {
 		if e := c.addWatch(w, again.Path, again.Mode); e != nil {
 			c.disconnect(e)
@@ -130,6 +131,6 @@ const watchesPerDrop = 1000
 // dropWatches removes the connection's watches in steps, so that other clients need not wait for all of them.
 func (c *conn) dropWatches() {
 	for more := true; more; {
-		c.server.cfg.Store.Watches(func(_ *znode.Tree, w *znode.Watches, _ int64) { more = w.DropSome(c, watchesPerDrop) })
+		c.server.cfg.Store.Watches(func(_ *znode.Tree, w *watch.Table, _ int64) { more = w.DropSome(c, watchesPerDrop) })
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 )
@@ -11,7 +12,7 @@ import (
 func syncOp(path string) jute.Operation { return jute.Operation{Op: jute.OpSync, Path: path} }
 
 // expectEvents fails the test unless exactly these events have arrived before the reply to a sync.
-func (c *client) expectEvents(want ...znode.Event) {
+func (c *client) expectEvents(want ...watch.Event) {
 	c.t.Helper()
 	if r := c.do(syncOp("/nowhere"), znode.OK); r.Path != "/nowhere" {
 		c.t.Errorf("sync returned path %q", r.Path)
@@ -21,7 +22,7 @@ func (c *client) expectEvents(want ...znode.Event) {
 	}
 }
 
-func event(kind znode.EventType, path string) znode.Event { return znode.Event{Type: kind, Path: path} }
+func event(kind watch.EventType, path string) watch.Event { return watch.Event{Type: kind, Path: path} }
 
 // TestWatches also shows statement 63 of zkapi/STATEMENTS.md, because expectEvents syncs a missing
 // path.
@@ -34,7 +35,7 @@ func TestWatches(t *testing.T) {
 		a.do(get(jute.OpExists, "/watches", true), znode.OK)
 		zxid := b.do(set("/watches", "1"), znode.OK).Stat.Mzxid
 		b.do(set("/watches", "2"), znode.OK)
-		a.expectEvents(event(znode.NodeDataChanged, "/watches"))
+		a.expectEvents(event(watch.NodeDataChanged, "/watches"))
 		if e := a.events[0]; e.Zxid != zxid || e.State != 3 || e.Code != znode.OK {
 			t.Errorf("got event %+v, want zxid %#x", e, zxid)
 		}
@@ -46,13 +47,13 @@ func TestWatches(t *testing.T) {
 		b.do(create("/watches/new", 0), znode.OK)
 		b.do(create("/watches/other", 0), znode.OK)
 		b.do(set("/watches/new", "x"), znode.OK)
-		a.expectEvents(event(znode.NodeCreated, "/watches/new"), event(znode.NodeChildrenChanged, "/watches"))
+		a.expectEvents(event(watch.NodeCreated, "/watches/new"), event(watch.NodeChildrenChanged, "/watches"))
 	})
 	t.Run("77 a deleted znode with two watches sends one event", func(t *testing.T) {
 		a.do(get(jute.OpGetData, "/watches/new", true), znode.OK)
 		a.do(get(jute.OpGetChildren, "/watches/new", true), znode.OK)
 		b.do(remove("/watches/new"), znode.OK)
-		a.expectEvents(event(znode.NodeDeleted, "/watches/new"))
+		a.expectEvents(event(watch.NodeDeleted, "/watches/new"))
 	})
 	t.Run("84 the event of an own write comes before the reply", func(t *testing.T) {
 		a.do(get(jute.OpGetData, "/watches", true), znode.OK)
@@ -72,8 +73,8 @@ func TestWatches(t *testing.T) {
 		b.do(create("/watches/p", 0), znode.OK)
 		b.do(create("/watches/p/deep", 0), znode.OK)
 		b.do(set("/watches/p/deep", "x"), znode.OK)
-		a.expectEvents(event(znode.NodeCreated, "/watches/p"), event(znode.NodeChildrenChanged, "/watches"),
-			event(znode.NodeCreated, "/watches/p/deep"), event(znode.NodeDataChanged, "/watches/p/deep"))
+		a.expectEvents(event(watch.NodeCreated, "/watches/p"), event(watch.NodeChildrenChanged, "/watches"),
+			event(watch.NodeCreated, "/watches/p/deep"), event(watch.NodeDataChanged, "/watches/p/deep"))
 		for _, step := range []struct {
 			op   jute.Op
 			kind int32
@@ -94,14 +95,14 @@ func TestWatches(t *testing.T) {
 		b.do(remove("/watches/p/deep"), znode.OK)
 		b.do(remove("/watches/p"), znode.OK)
 		b.do(set("/watches", "y"), znode.OK)
-		a.expectEvents(event(znode.NodeChildrenChanged, "/watches"), event(znode.NodeDataChanged, "/watches"))
+		a.expectEvents(event(watch.NodeChildrenChanged, "/watches"), event(watch.NodeDataChanged, "/watches"))
 	})
 	t.Run("58 90 znodes that the client may not read send no events", func(t *testing.T) {
 		a.do(get(jute.OpExists, "/watches/secret", true), znode.ErrNoNode)
 		o := create("/watches/secret", 0)
 		o.ACL = []znode.ACL{{Perms: znode.PermWrite, Scheme: "world", ID: "anyone"}}
 		b.do(o, znode.OK)
-		a.expectEvents(event(znode.NodeChildrenChanged, "/watches")) // from the persistent watch
+		a.expectEvents(event(watch.NodeChildrenChanged, "/watches")) // from the persistent watch
 		a.do(get(jute.OpExists, "/watches/secret", false), znode.ErrNoAuth)
 	})
 }
@@ -114,15 +115,15 @@ func TestSetWatches(t *testing.T) {
 	seen := a.do(create("/again/same", 0), znode.OK).Zxid // the later changes count as missed
 	a.do(create("/again/child", 0), znode.OK)
 	a.do(set("/again", "changed"), znode.OK)
-	r := a.call(jute.Request{Operation: jute.Operation{Op: jute.OpSetWatches2}, Since: seen, Watches: znode.WatchLists{
+	r := a.call(jute.Request{Operation: jute.Operation{Op: jute.OpSetWatches2}, Since: seen, Watches: watch.Lists{
 		Data:       []string{"/again", "/again/gone", "/again/same"},
 		Exist:      []string{"/again/child", "/again/later"},
 		Children:   []string{"/again", "/again/same"},
 		Persistent: []string{"/again/child"},
 	}})
-	want := []znode.Event{
-		event(znode.NodeDataChanged, "/again"), event(znode.NodeDeleted, "/again/gone"),
-		event(znode.NodeCreated, "/again/child"), event(znode.NodeChildrenChanged, "/again"),
+	want := []watch.Event{
+		event(watch.NodeDataChanged, "/again"), event(watch.NodeDeleted, "/again/gone"),
+		event(watch.NodeCreated, "/again/child"), event(watch.NodeChildrenChanged, "/again"),
 	}
 	if got := a.eventList(); r.Code != znode.OK || !reflect.DeepEqual(got, want) {
 		t.Errorf("91, 92: missed events %v, want %v", got, want)
@@ -154,7 +155,7 @@ func TestWatchOrderAndReconnect(t *testing.T) {
 		a.do(get(jute.OpGetData, "/more", true), znode.OK)
 		b.do(set("/more", "1"), znode.OK)
 		b.do(set("/more", "2"), znode.OK)
-		a.expectEvents(event(znode.NodeDataChanged, "/more"), event(znode.NodeDataChanged, "/more"))
+		a.expectEvents(event(watch.NodeDataChanged, "/more"), event(watch.NodeDataChanged, "/more"))
 	})
 	t.Run("83 setACL sends no event", func(t *testing.T) {
 		a.do(get(jute.OpGetChildren, "/more", true), znode.OK)
@@ -169,7 +170,7 @@ func TestWatchOrderAndReconnect(t *testing.T) {
 		b.do(create("/more/x", 0), znode.OK)
 		b.do(create("/zookeeper/made", 0), znode.OK)
 		b.do(remove("/zookeeper/made"), znode.OK)
-		c.expectEvents(event(znode.NodeCreated, "/more/x"), event(znode.NodeCreated, "/zookeeper/made"), event(znode.NodeDeleted, "/zookeeper/made"))
+		c.expectEvents(event(watch.NodeCreated, "/more/x"), event(watch.NodeCreated, "/zookeeper/made"), event(watch.NodeDeleted, "/zookeeper/made"))
 	})
 	t.Run("93 95 96 watches are set again after a reconnect", func(t *testing.T) {
 		c := connect(t)
@@ -178,15 +179,15 @@ func TestWatchOrderAndReconnect(t *testing.T) {
 		b.do(create("/more/again", 0), znode.OK)
 		// Missed events are found from the tree alone, so even the log's first zxid works.
 		for _, since := range []int64{since, 1} {
-			r := c.call(jute.Request{Operation: jute.Operation{Op: jute.OpSetWatches2}, Since: since, Watches: znode.WatchLists{
+			r := c.call(jute.Request{Operation: jute.Operation{Op: jute.OpSetWatches2}, Since: since, Watches: watch.Lists{
 				Data: []string{"/more/again"}, Persistent: []string{"/more/x"}, Recursive: []string{"/more/again"},
 			}})
-			if got := c.eventList(); r.Code != znode.OK || len(got) != 1 || got[0] != event(znode.NodeDataChanged, "/more/again") {
+			if got := c.eventList(); r.Code != znode.OK || len(got) != 1 || got[0] != event(watch.NodeDataChanged, "/more/again") {
 				t.Errorf("93, 95: setWatches returned %v, events %v", r.Code, got)
 			}
 		}
 		b.do(create("/more/again/deep", 0), znode.OK)
 		b.do(set("/more/x", "new"), znode.OK)
-		c.expectEvents(event(znode.NodeCreated, "/more/again/deep"), event(znode.NodeDataChanged, "/more/x"))
+		c.expectEvents(event(watch.NodeCreated, "/more/again/deep"), event(watch.NodeDataChanged, "/more/x"))
 	})
 }

@@ -10,8 +10,6 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/mvcc"
 	"go.etcd.io/etcd/server/v3/storage/schema"
 	"google.golang.org/protobuf/proto"
-
-	"go.uber.org/zap"
 )
 
 // ErrCompacted is returned by Range if the revision has been compacted.
@@ -119,18 +117,6 @@ func LogFatal(log *slog.Logger, msg string) error {
 	<-done
 	return f.cause()
 }
-
-// EtcdLogger returns the logger of an etcd. With started, the member has just started.
-func EtcdLogger(log *slog.Logger, started bool) *zap.Logger {
-	exit := newExitState()
-	if started {
-		exit.expectChanges()
-	}
-	return newZap(log, exit)
-}
-
-// LogPanic logs msg and panics, as etcd does when it finds a contradiction.
-func LogPanic(log *slog.Logger, msg string) { newZap(log, newExitState()).Panic(msg) }
 
 // AskToJoin sends one join request for the data directory with that id, and returns the members'
 // ids.

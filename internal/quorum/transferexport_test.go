@@ -20,7 +20,7 @@ func RaftLog(m *Member) (first, last uint64) {
 
 // LogReceiveFailure logs err as m's etcd does when it cannot receive the leader's database.
 func LogReceiveFailure(m *Member, err error) {
-	m.server.Logger().Warn(receiveFailedMessage, zap.Error(err))
+	m.server.Logger().Warn("failed to save incoming database snapshot", zap.Error(err))
 }
 
 // ErrUnconfirmed is the reason why a member does not send its database.

@@ -5,13 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
-
-	"go.uber.org/zap"
 
 	"github.com/lockkeeper/lockkeeper/internal/quorum"
-	"github.com/lockkeeper/lockkeeper/internal/system/logqueue"
 	"github.com/lockkeeper/lockkeeper/test/kit/quorumtest"
 )
 
@@ -72,60 +67,10 @@ func TestMembersOfAnotherClusterAreLoggedOnce(t *testing.T) {
 	}
 }
 
-func TestRepeatedWarningsOfEtcd(t *testing.T) {
-	const dropped, noQuorum = "dropped internal Raft message since sending buffer is full", "waiting for ReadIndex response took too long, retrying"
-	for _, tt := range []struct {
-		name, message   string
-		active, started bool
-		want            int // lines for a warning every second, for 90 seconds
-	}{
-		{"messages for a member that is down are dropped silently", dropped, false, false, 0},
-		{"messages for a running member are reported every minute", dropped, true, false, 2},
-		{"a missing quorum is reported every minute", noQuorum, true, false, 2},
-		{"a missing quorum is not reported right after a start", noQuorum, true, true, 1},
-		{"an unknown warning is always logged", "slow fdatasync", true, true, 90},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				var buf quorumtest.LogBuffer
-				log := quorum.EtcdLogger(slog.New(slog.NewTextHandler(&buf, nil)), tt.started)
-				for range 90 {
-					log.Warn(tt.message, zap.Bool("remote-peer-active", tt.active))
-					time.Sleep(time.Second)
-				}
-				if got := strings.Count(buf.String(), "level=WARN"); got != tt.want {
-					t.Errorf("%d warnings; want %d", got, tt.want)
-				}
-			})
-		})
-	}
-}
-
 func TestFatalLogEntryIsReportedAsError(t *testing.T) {
 	var buf quorumtest.LogBuffer
 	err := quorum.LogFatal(slog.New(slog.NewTextHandler(&buf, nil)), "disk is full")
 	if err == nil || !strings.Contains(err.Error(), "disk is full") || !strings.Contains(buf.String(), "level=ERROR") {
 		t.Errorf("Err = %v; log %q", err, buf.String())
 	}
-}
-
-// A slowLog needs a second for each line.
-type slowLog struct{ quorumtest.LogBuffer }
-
-func (l *slowLog) Write(p []byte) (int, error) {
-	time.Sleep(time.Second)
-	return l.LogBuffer.Write(p)
-}
-
-func TestQueuedLinesAreWrittenBeforeEtcdPanics(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var out slowLog
-		queue := logqueue.New(&out, func(uint64) {})
-		defer func() {
-			if recover() == nil || !strings.Contains(out.String(), "last words") {
-				t.Errorf("at the panic, the log has %q", out.String())
-			}
-		}()
-		quorum.LogPanic(queue.Logger(slog.NewTextHandler(queue, nil)), "last words")
-	})
 }

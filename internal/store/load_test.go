@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/internal/quorum"
 	"github.com/lockkeeper/lockkeeper/internal/store"
@@ -53,7 +54,7 @@ func TestFollowerStartsDuringCompactionAndReplacesADamagedTree(t *testing.T) {
 		t.Fatalf("the follower has loaded its tree %d more times after its start; want it to continue with the log", n)
 	}
 
-	follower.Store.Watches(func(tree *znode.Tree, _ *znode.Watches, _ int64) { // like a bug, or faulty memory
+	follower.Store.Watches(func(tree *znode.Tree, _ *watch.Table, _ int64) { // like a bug, or faulty memory
 		if e := tree.Apply(&znode.Change{Kind: znode.Deleted, Path: "/a"}); e.Err != nil {
 			t.Error(e.Err)
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/internal/store"
 	"github.com/lockkeeper/lockkeeper/test/kit/membertest"
@@ -16,10 +17,10 @@ import (
 // An eventCounter is a watcher that counts its events.
 type eventCounter struct {
 	mu     sync.Mutex
-	events []znode.Event
+	events []watch.Event
 }
 
-func (c *eventCounter) Notify(e znode.Event) {
+func (c *eventCounter) Notify(e watch.Event) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.events = append(c.events, e)
@@ -81,7 +82,7 @@ func TestReadsAndWatchesAreConsistent(t *testing.T) {
 		mustDo(t, follower, create("/w"))
 		counter := &eventCounter{}
 		for i := range 200 {
-			follower.Store.Watches(func(_ *znode.Tree, w *znode.Watches, _ int64) { w.Add("/w", counter, znode.WatchData) })
+			follower.Store.Watches(func(_ *znode.Tree, w *watch.Table, _ int64) { w.Add("/w", counter, watch.Data) })
 			mustDo(t, follower, set("/w", fmt.Sprint(i)))
 			if counter.count() != i+1 {
 				t.Fatalf("%d events after answer %d", counter.count(), i+1)
@@ -94,8 +95,8 @@ func TestReadsAndWatchesAreConsistent(t *testing.T) {
 			t.Fatal(err)
 		}
 		counter := &eventCounter{}
-		follower.Store.Watches(func(_ *znode.Tree, w *znode.Watches, _ int64) {
-			w.Add("/before", counter, znode.WatchPersistent)
+		follower.Store.Watches(func(_ *znode.Tree, w *watch.Table, _ int64) {
+			w.Add("/before", counter, watch.Persistent)
 		})
 		mustDo(t, leader, set("/before", "new"))
 		quorumtest.Eventually(t, "the new value", func() bool {

@@ -58,6 +58,7 @@ import (
 
 	"github.com/lockkeeper/lockkeeper/internal/model/notice"
 	"github.com/lockkeeper/lockkeeper/internal/model/rule"
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/internal/quorum"
 	"github.com/lockkeeper/lockkeeper/internal/store/replication"
@@ -158,7 +159,7 @@ func (s *Store) Open(ctx context.Context, parts OpenConfig) error {
 	s.forwarder = replication.NewForwarder(s.self, newRandomID(), rule.All)
 	setCaughtUp := s.catchUp.begin()
 	unconfirmed := !isClosed(s.q.Ready())
-	watch, err := s.loadTree(ctx)
+	changes, err := s.loadTree(ctx)
 	if err != nil {
 		return err
 	}
@@ -173,7 +174,7 @@ func (s *Store) Open(ctx context.Context, parts OpenConfig) error {
 	s.checkMemory()
 	s.updateDataLimit()
 	s.opened.Store(true)
-	s.wg.Go(func() { s.applyLoop(watch, unconfirmed) })
+	s.wg.Go(func() { s.applyLoop(changes, unconfirmed) })
 	s.wg.Go(func() { s.awaitQuorumRevision(setCaughtUp) })
 	s.wg.Go(s.tickLoop)
 	s.wg.Go(s.connectLoop)
@@ -227,6 +228,6 @@ func (s *Store) View(fn func(t *znode.Tree, revision int64)) {
 
 // Watches calls fn with the tree and its watches, locked exclusively. fn must be short and must not
 // call the store.
-func (s *Store) Watches(fn func(t *znode.Tree, w *znode.Watches, revision int64)) {
+func (s *Store) Watches(fn func(t *znode.Tree, w *watch.Table, revision int64)) {
 	s.replica.Watches(fn)
 }

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/internal/quorum"
 	"github.com/lockkeeper/lockkeeper/internal/store"
@@ -42,7 +43,7 @@ func TestChangeThatDoesNotFitLeavesTheMajorityServing(t *testing.T) {
 			sound = append(sound, m)
 		}
 	}
-	bad.Store.Watches(func(tree *znode.Tree, _ *znode.Watches, _ int64) {
+	bad.Store.Watches(func(tree *znode.Tree, _ *watch.Table, _ int64) {
 		tree.Apply(&znode.Change{Kind: znode.Deleted, Path: "/a"})
 	})
 	mustDo(t, bad, create("/a"))
@@ -71,7 +72,7 @@ func TestOnlyVoterDoesNotSkipAChangeThatDoesNotFit(t *testing.T) {
 	t.Parallel()
 	m := membertest.StartOne(t, func(c *membertest.Config) { c.Store.CheckpointEvery = time.Hour })
 	mustDo(t, m, create("/a"))
-	m.Store.Watches(func(tree *znode.Tree, _ *znode.Watches, _ int64) {
+	m.Store.Watches(func(tree *znode.Tree, _ *watch.Table, _ int64) {
 		tree.Apply(&znode.Change{Kind: znode.Deleted, Path: "/a"})
 	})
 	mustDo(t, m, create("/a"))
@@ -222,12 +223,12 @@ func TestTreeDoesNotKeepTheZxidOfADamagedGuard(t *testing.T) {
 // storedGuard returns the guard in a member's database, and the revision that has written it.
 func storedGuard(t *testing.T, m *membertest.Member) (guard record.Guard, revision int64) {
 	t.Helper()
-	watch, err := m.Quorum.Watch(t.Context(), 0)
+	changes, err := m.Quorum.Watch(t.Context(), 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer watch.Close()
-	_, err = m.Quorum.History(t.Context(), watch, func(at int64, e quorum.Event) (err error) {
+	defer changes.Close()
+	_, err = m.Quorum.History(t.Context(), changes, func(at int64, e quorum.Event) (err error) {
 		if e.Key == record.GuardKey {
 			revision = at
 			guard, err = record.DecodeGuard(e.Value)

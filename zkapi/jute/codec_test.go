@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 )
@@ -26,7 +27,7 @@ func requests() []jute.Request {
 		{Xid: 1, Operation: jute.Operation{Op: jute.OpAuth, Data: []byte("u:p")}, Scheme: "digest"},
 		{Xid: 1, Operation: jute.Operation{Op: jute.OpAddWatch, Path: "/a"}, Mode: 1},
 		{Xid: 1, Operation: jute.Operation{Op: jute.OpReconfig}, Joining: "a", Config: -1},
-		{Xid: -8, Operation: jute.Operation{Op: jute.OpSetWatches2}, Since: 9, Watches: znode.WatchLists{
+		{Xid: -8, Operation: jute.Operation{Op: jute.OpSetWatches2}, Since: 9, Watches: watch.Lists{
 			Data: []string{"/a"}, Exist: []string{}, Children: []string{"/b", "/c"}, Persistent: []string{"/d"}, Recursive: []string{"/"},
 		}},
 		{Xid: 2, Operation: jute.Operation{Op: jute.OpMulti}, Ops: []jute.Operation{
@@ -98,7 +99,7 @@ func TestEncodingMatchesKnownBytes(t *testing.T) {
 	for want, got := range map[string][]byte{
 		"0000000f" + "00000003" + "00000004" + "000000022f61" + "00":                                         (&jute.Request{Xid: 3, Operation: jute.Operation{Op: jute.OpGetData, Path: "/a"}}).Append(nil),
 		"00000010" + "00000003" + "0000000100000002" + "ffffff9b":                                            (&jute.Reply{Xid: 3, Zxid: 0x100000002, Code: znode.ErrNoNode, Op: jute.OpExists}).Append(nil),
-		"0000001e" + "ffffffff" + "0000000000000005" + "00000000" + "00000003" + "00000003" + "000000022f61": jute.AppendEvent(nil, znode.Event{Type: znode.NodeDataChanged, Path: "/a", Zxid: 5}),
+		"0000001e" + "ffffffff" + "0000000000000005" + "00000000" + "00000003" + "00000003" + "000000022f61": jute.AppendEvent(nil, watch.Event{Type: watch.NodeDataChanged, Path: "/a", Zxid: 5}),
 		"0000001c" + "00000000" + "0000000000000007" + "00001388" + "0000000000000000" + "ffffffff":          (&jute.ConnectRequest{LastZxidSeen: 7, Timeout: 5000}).Append(nil),
 	} {
 		if hex.EncodeToString(got) != want {

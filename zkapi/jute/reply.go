@@ -1,6 +1,9 @@
 package jute
 
-import "github.com/lockkeeper/lockkeeper/internal/model/znode"
+import (
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+)
 
 // A Reply is the reply to a [Request], or an event that a client has decoded. A server encodes events with
 // [AppendEvent]. Op, the type of the request, determines which fields the body has. A reply with an error
@@ -20,7 +23,7 @@ type Reply struct {
 	Who      []znode.Credential // whoAmI
 	Results  []Reply            // multi, multiRead: the Op, Code and body of each operation
 
-	Event znode.EventType // set if Xid is XidEvent, together with Path and State
+	Event watch.EventType // set if Xid is XidEvent, together with Path and State
 	State int32           // always 3, SyncConnected
 }
 
@@ -103,7 +106,7 @@ func (p *Reply) appendResult(dst []byte) []byte {
 }
 
 // AppendEvent appends an event as a frame.
-func AppendEvent(dst []byte, e znode.Event) []byte {
+func AppendEvent(dst []byte, e watch.Event) []byte {
 	dst, at := BeginFrame(dst)
 	dst = AppendInt(dst, XidEvent)
 	dst = AppendLong(dst, e.Zxid)
@@ -127,7 +130,7 @@ func (p *Reply) DecodeBody(op Op, body []byte) error {
 	r := NewReader(body)
 	switch {
 	case p.Xid == XidEvent:
-		p.Event, p.State, p.Path = znode.EventType(r.Int()), r.Int(), r.Text()
+		p.Event, p.State, p.Path = watch.EventType(r.Int()), r.Int(), r.Text()
 	case p.Code == znode.OK || op == OpSASL:
 		p.decodeBody(&r)
 	}

@@ -1,6 +1,9 @@
 package jute
 
-import "github.com/lockkeeper/lockkeeper/internal/model/znode"
+import (
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
+	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+)
 
 // An Operation is an operation on one znode, either a request or a part of a multi. Op determines which
 // fields are used; the others are zero. The comments name the operations that use a field.
@@ -21,11 +24,11 @@ type Request struct {
 	Xid int32 // the client's number for the request, which the reply repeats
 	Operation
 
-	Mode   int32  // addWatch: 0 persistent, 1 recursive; removeWatches, checkWatches: a type as in znode.ModeOf
+	Mode   int32  // addWatch: 0 persistent, 1 recursive; removeWatches, checkWatches: a type as in watch.ModeOf
 	Scheme string // auth
 
-	Since   int64            // setWatches: the last zxid that the client has seen
-	Watches znode.WatchLists // setWatches
+	Since   int64       // setWatches: the last zxid that the client has seen
+	Watches watch.Lists // setWatches
 
 	Joining, Leaving, Members string // reconfig
 	Config                    int64  // reconfig: the version that the configuration must have; -1: any

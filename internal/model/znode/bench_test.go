@@ -2,7 +2,6 @@ package znode
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 )
 
@@ -23,8 +22,6 @@ func BenchmarkLockCycle(b *testing.B) {
 		acquire[i] = &Request{ID: RequestID{1, 1, 1}, Session: 1, Ops: []Op{op}}
 	}
 	release := &Request{ID: RequestID{1, 1, 2}, Session: 1, Ops: []Op{remove("")}}
-	ws := NewWatches()
-	ws.Add("/elsewhere", &recorder{}, WatchData)
 	flush := func() {
 		changes := r.batch.Changes()
 		for i := range changes {
@@ -32,7 +29,6 @@ func BenchmarkLockCycle(b *testing.B) {
 			if e.Err != nil {
 				b.Fatal(e.Err)
 			}
-			ws.Fire(&changes[i], &e)
 		}
 		r.batch.Reset()
 	}
@@ -54,23 +50,4 @@ func BenchmarkLockCycle(b *testing.B) {
 		flush()
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/(2*batch), "ns/request")
-}
-
-// BenchmarkWatchCycle adds one watch among many watched paths, and fires it.
-func BenchmarkWatchCycle(b *testing.B) {
-	ws := NewWatches()
-	for i := range 100_000 {
-		ws.Add(fmt.Sprintf("/l/waiter-%d", i), &recorder{}, WatchData)
-	}
-	tree := NewTree()
-	root, _ := tree.Get("/")
-	c := &Change{Kind: Deleted, Path: "/l/waiter", Zxid: 1}
-	e := &Effect{Node: &Node{path: "/l/waiter", acl: OpenACL}, Parent: root}
-	w := &recorder{events: slices.Grow([]Event(nil), 1)}
-	b.ReportAllocs()
-	for b.Loop() {
-		ws.Add("/l/waiter", w, WatchData)
-		ws.Fire(c, e)
-		w.events = w.events[:0]
-	}
 }

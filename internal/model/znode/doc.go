@@ -1,5 +1,5 @@
 // Package znode is the data model of Lockkeeper: a tree of znodes as in ZooKeeper, sessions, fences,
-// quotas, accounts, watches, and the rules by which the quorum's leader evaluates requests. It does no I/O and
+// quotas, accounts, and the rules by which the quorum's leader evaluates requests. It does no I/O and
 // reads no clock, so every decision can be replayed.
 //
 // The package has two sides. The leader's [Batch] evaluates requests in order, and turns them into a list of

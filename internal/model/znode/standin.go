@@ -3,6 +3,7 @@ package znode
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"math"
 	"slices"
 	"strings"
@@ -14,7 +15,7 @@ import (
 // resolve it. docs/adr/0070 has the reasons.
 //
 // A watch of a stand-in only ever fires as NodeDeleted, the one event after which all recipes list the queue again. That
-// includes a reconnect: [MissedEvents] finds no such znode, and the recipe then asks for the current state.
+// includes a reconnect: watch.MissedEvents finds no such znode, and the recipe then asks for the current state.
 
 // The prefixes of the stand-ins of exclusive and shared entries. They differ because a reader that replaces a writer keeps
 // its number. A recipe sorts names that it does not know as text, and "~" comes last.
@@ -190,12 +191,12 @@ func (n *Node) standIns(r *recipe, waiters []*Node, lastAlias int64) (names []st
 	return slices.Compact(names) // a client can give two entries one number
 }
 
-// mayBeStandIn is a fast test that most other paths fail.
-func mayBeStandIn(path string) bool { return strings.Contains(path, "/"+standInPrefix) }
+// MayBeStandIn reports whether path may be that of a stand-in. It is a fast test that most other paths fail.
+func MayBeStandIn(path string) bool { return strings.Contains(path, "/"+standInPrefix) }
 
 // ResolveStandIn returns the queue entry whose stand-in has the path. It returns false if that entry has left the queue.
 func (t *Tree) ResolveStandIn(path string) (entry *Node, ok bool) {
-	if !mayBeStandIn(path) {
+	if !MayBeStandIn(path) {
 		return nil, false
 	}
 	parent, name := Split(path)
@@ -211,13 +212,13 @@ func (t *Tree) ResolveStandIn(path string) (entry *Node, ok bool) {
 	return entry, true
 }
 
-// fireStandIns notifies the watchers of the stand-ins of a deleted queue entry. A client that may list the queue sees them.
-func (ws *Watches) fireStandIns(c *Change, e *Effect) {
-	if ws.standIns == 0 || !e.Node.inQueue {
-		return
-	}
-	for i := range selectiveRecipes {
-		path := Join(e.Parent.path, selectiveRecipes[i].standIn(e.Node))
-		ws.firePath(Event{NodeDeleted, path, c.Zxid}, e.Parent.acl, WatchData, WatchData)
+// StandInPaths yields each path under which a recipe may see entry, a current or former entry of the queue of n.
+func (n *Node) StandInPaths(entry *Node) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for i := range selectiveRecipes {
+			if !yield(Join(n.path, selectiveRecipes[i].standIn(entry))) {
+				return
+			}
+		}
 	}
 }

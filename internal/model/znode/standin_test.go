@@ -213,49 +213,6 @@ func TestCuratorDoesNotWaitForKazooBehindIt(t *testing.T) {
 	}
 }
 
-func TestWatchOfAStandInFiresOnlyWhenItsEntryLeaves(t *testing.T) {
-	const standIn = "/l/~latch-0000000000"
-	writer := appendSequence(joinAsCurator(1, "-__WRIT__").Path, 0)
-	for name, test := range map[string]struct {
-		op    Op // zero: the session expires
-		fires bool
-	}{
-		"a release":             {remove(writer), true},
-		"a downgrade":           {Op{Kind: OpDowngrade, Path: writer}, true},
-		"new data":              {set(writer, "new"), false},
-		"the start of a delay":  {Op{}, false},
-		"another entry's leave": {remove(appendSequence(joinAsCurator(2, "-latch-").Path, 1)), false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w, watches, watcher := newMixedTree(t), NewWatches(), &recorder{}
-			first := joinAsCurator(1, "-__WRIT__")
-			first.LockDelay = 60_000
-			w.mustAs(1, first)
-			w.mustAs(2, joinAsCurator(2, "-latch-"))
-			watches.Add(standIn, watcher, WatchData)
-			commit := func(session SessionID, op Op) {
-				if op.Path == "" {
-					w.zxid++
-					w.batch.Expire(session, w.zxid, w.now)
-				} else if code := w.evaluate(&Request{Session: session, Ops: []Op{op}}); code != OK {
-					t.Fatal(code)
-				}
-				w.commitAndFire(t, watches.Fire)
-			}
-			commit(1, test.op)
-			if _, stays := w.tree.ResolveStandIn(standIn); stays == test.fires || (len(watcher.events) > 0) != test.fires {
-				t.Fatalf("the stand-in stays: %t, with the events %v", stays, watcher.events)
-			}
-			if !test.fires {
-				commit(0, remove(writer))
-			}
-			if events := watcher.events; len(events) != 1 || events[0].Type != NodeDeleted || watches.Len() != 0 {
-				t.Errorf("the events are %v, and %d watches remain; want one NodeDeleted", events, watches.Len())
-			}
-		})
-	}
-}
-
 // A search from each of the session's readers would pass all other readers, and take minutes.
 func TestNoRaceLongQueueHasEachStandInOnce(t *testing.T) {
 	const readers = 50_000

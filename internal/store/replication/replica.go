@@ -7,6 +7,7 @@ import (
 	"maps"
 	"sync"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/internal/quorum"
 	"github.com/lockkeeper/lockkeeper/internal/store/record"
@@ -56,7 +57,7 @@ type Replica struct {
 
 	mu            sync.RWMutex // guards the fields below
 	tree          *znode.Tree
-	watches       *znode.Watches
+	watches       *watch.Table
 	pos           Position
 	registrations map[uint64]record.Registration // by member id
 	observers     []Observer
@@ -91,7 +92,7 @@ type emptiness struct {
 
 // NewReplica returns a replica with an empty tree. Its observers are called in the given order.
 func NewReplica(observers ...Observer) *Replica {
-	return &Replica{observers: observers, tree: znode.NewTree(), watches: znode.NewWatches(), registrations: map[uint64]record.Registration{}}
+	return &Replica{observers: observers, tree: znode.NewTree(), watches: watch.NewTable(), registrations: map[uint64]record.Registration{}}
 }
 
 // View calls fn with the tree and the revision that it has reached. The tree does not change while fn runs.
@@ -102,7 +103,7 @@ func (r *Replica) View(fn func(t *znode.Tree, revision int64)) {
 }
 
 // Watches calls fn with the tree and its watches, locked exclusively.
-func (r *Replica) Watches(fn func(t *znode.Tree, w *znode.Watches, revision int64)) {
+func (r *Replica) Watches(fn func(t *znode.Tree, w *watch.Table, revision int64)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	fn(r.tree, r.watches, r.pos.Revision)

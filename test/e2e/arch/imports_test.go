@@ -17,7 +17,7 @@ var restrictedImports = []struct {
 }{
 	{"go.etcd.io/etcd/server/v3", []string{"internal/quorum"}},
 	{"go.etcd.io/raft/v3", []string{"internal/quorum"}},
-	{"go.uber.org/zap", []string{"internal/quorum"}},
+	{"go.uber.org/zap", []string{"internal/quorum", "internal/quorum/etcdlog"}},
 	{"go.etcd.io/etcd/client/v3", nil}, // members call etcd in their own process
 
 	{"google.golang.org/grpc", []string{"internal/quorum", "internal/store", "cmd/lockkeeper"}}, // the command only sets gRPC's log

@@ -14,9 +14,10 @@ var matchedTexts = []struct {
 	file, from string   // our file, and the prefix of the packages that have the messages
 	texts      []string // nil: all strings of the file that have a space
 }{
-	{"internal/quorum/zapnoise.go", "go.etcd.io/", nil},
-	{"internal/quorum/zaplog.go", "go.etcd.io/", []string{
-		"failed to save incoming database snapshot", "tocommit(", "data-dir used by this member must be removed",
+	{"internal/quorum/etcdlog/noise.go", "go.etcd.io/", nil},
+	{"internal/quorum/zaplog.go", "go.etcd.io/", []string{"tocommit("}},
+	{"internal/quorum/etcdlog/core.go", "go.etcd.io/", []string{
+		"failed to save incoming database snapshot", "data-dir used by this member must be removed",
 		"since there are still pending configuration changes to apply",
 	}},
 	{"internal/quorum/damage.go", "go.etcd.io/", []string{"wal:", "walpb:", "unexpected block type", "database file"}},

@@ -3,6 +3,7 @@ package differential
 import (
 	"testing"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 )
@@ -25,8 +26,8 @@ func createWith(path, data string) jute.Operation {
 	return o
 }
 
-func read(op jute.Op, path string, watch bool) jute.Operation {
-	return jute.Operation{Op: op, Path: path, Watch: watch}
+func read(op jute.Op, path string, watched bool) jute.Operation {
+	return jute.Operation{Op: op, Path: path, Watch: watched}
 }
 
 func set(path, data string, version int32) jute.Operation {
@@ -118,7 +119,7 @@ var scripts = map[string]script{
 		send(0, create("/a", 0)), send(0, create("/e", 1)), send(1, read(jute.OpGetData, "/a", true)),
 		{client: 1, action: disconnect},
 		send(0, set("/a", "x", -1)), send(0, create("/a/b", 0)), send(2, read(jute.OpExists, "/e", true)),
-		{client: 1, action: reconnect, request: jute.Request{Watches: znode.WatchLists{
+		{client: 1, action: reconnect, request: jute.Request{Watches: watch.Lists{
 			Data: []string{"/a", "/gone"}, Exist: []string{"/late", "/a/b"}, Children: []string{"/a", "/"},
 		}}},
 		send(0, create("/late", 0)), send(0, create("/a/c", 0)),

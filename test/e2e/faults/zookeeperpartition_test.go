@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 	"github.com/lockkeeper/lockkeeper/test/kit/childtest"
 	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
@@ -138,7 +139,7 @@ func TestZooKeeperClientIsDisconnectedBeforeItsEphemeralIsDeleted(t *testing.T) 
 						t.Fatal("the majority closed the watcher's connection")
 					}
 					if e.Xid == jute.XidEvent {
-						if e.Event != znode.NodeDeleted || replies != nil {
+						if e.Event != watch.NodeDeleted || replies != nil {
 							t.Errorf("the watcher got %+v; the holder's connection was still open: %v", e, replies != nil)
 						}
 						deleted = time.Now()
@@ -211,7 +212,7 @@ func TestJavaClientIsDisconnectedBeforeItsEphemeralIsDeleted(t *testing.T) {
 						continue
 					}
 					deleted = time.Since(start)
-					if e.Event != znode.NodeDeleted || disconnected == 0 {
+					if e.Event != watch.NodeDeleted || disconnected == 0 {
 						t.Errorf("the watcher got %+v, but the holder had only the events %q", e, holder.events)
 					}
 				case <-pings.C:

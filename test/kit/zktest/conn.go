@@ -9,14 +9,14 @@ import (
 	"net"
 	"time"
 
-	"github.com/lockkeeper/lockkeeper/internal/model/znode"
+	"github.com/lockkeeper/lockkeeper/internal/model/watch"
 	"github.com/lockkeeper/lockkeeper/zkapi/jute"
 )
 
 // A Conn is a connection with a session. It is not safe for concurrent use.
 type Conn struct {
 	Session  jute.ConnectResponse
-	Events   []znode.Event // received events; the caller may clear the list
+	Events   []watch.Event // received events; the caller may clear the list
 	LastZxid int64         // the highest zxid that the client has seen, in a reply or before Dial
 
 	nc  net.Conn
@@ -106,7 +106,7 @@ func (c *Conn) Call(q jute.Request) (jute.Reply, error) {
 		case err != nil:
 			return r, fmt.Errorf("cannot decode the reply to %v: %w: %x", q.Op, err, frame)
 		case r.Xid == jute.XidEvent:
-			c.Events = append(c.Events, znode.Event{Type: r.Event, Path: r.Path})
+			c.Events = append(c.Events, watch.Event{Type: r.Event, Path: r.Path})
 			continue
 		case r.Xid != q.Xid:
 			return r, fmt.Errorf("reply to %v has xid %d, want %d", q.Op, r.Xid, q.Xid)

@@ -1,11 +1,11 @@
-package znode
+package watch
 
 import "iter"
 
 // A watcherSet holds the watchers of one path. Most paths have one watcher, so it starts as a slice.
 type watcherSet struct {
 	slice []Watched // used while modes is nil
-	modes map[Watcher]WatchMode
+	modes map[Watcher]Mode
 }
 
 // maxSliceWatchers is the largest number of watchers that a watcherSet keeps in a slice. With more, it
@@ -14,7 +14,7 @@ const maxSliceWatchers = 16
 
 func (s *watcherSet) len() int { return len(s.slice) + len(s.modes) }
 
-func (s *watcherSet) get(w Watcher) WatchMode {
+func (s *watcherSet) get(w Watcher) Mode {
 	if s.modes != nil {
 		return s.modes[w]
 	}
@@ -34,9 +34,9 @@ func (s *watcherSet) index(w Watcher) int {
 }
 
 // set replaces a watcher's modes. before must be its current ones.
-func (s *watcherSet) set(w Watcher, before, after WatchMode) {
+func (s *watcherSet) set(w Watcher, before, after Mode) {
 	if s.modes == nil && before == 0 && len(s.slice) == maxSliceWatchers {
-		s.modes = make(map[Watcher]WatchMode, 2*maxSliceWatchers)
+		s.modes = make(map[Watcher]Mode, 2*maxSliceWatchers)
 		for _, x := range s.slice {
 			s.modes[x.Watcher] = x.Mode
 		}
@@ -60,8 +60,8 @@ func (s *watcherSet) set(w Watcher, before, after WatchMode) {
 }
 
 // all yields the watchers. The loop may change or remove the current one.
-func (s *watcherSet) all() iter.Seq2[Watcher, WatchMode] {
-	return func(yield func(Watcher, WatchMode) bool) {
+func (s *watcherSet) all() iter.Seq2[Watcher, Mode] {
+	return func(yield func(Watcher, Mode) bool) {
 		if s.modes != nil {
 			for w, m := range s.modes {
 				if !yield(w, m) {

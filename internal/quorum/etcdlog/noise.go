@@ -1,4 +1,4 @@
-package quorum
+package etcdlog
 
 import (
 	"slices"
@@ -9,7 +9,7 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// replacedMessages are etcd's warnings about events for which this package logs one line with the member's name. They are
+// replacedMessages are etcd's warnings about events for which package quorum logs one line with the member's name. They are
 // logged as Debug.
 var replacedMessages = map[string]bool{
 	// See presenceLoop.
@@ -60,7 +60,7 @@ const repeatInterval = time.Minute
 
 // A noiseFilter selects the warnings of etcd that are logged as Debug. It is safe for concurrent use.
 type noiseFilter struct {
-	exit *exitState
+	member *Member
 
 	mu     sync.Mutex
 	logged map[string]time.Time // when each repeated warning was last logged
@@ -69,14 +69,14 @@ type noiseFilter struct {
 // isNoise reports whether the warning e tells an operator nothing new.
 func (f *noiseFilter) isNoise(e *zapcore.Entry, fields []zapcore.Field) bool {
 	switch {
-	case replacedMessages[e.Message], fromRemovedMember(fields), e.Message == "request stats" && aboutHash(fields):
+	case replacedMessages[e.Message], fromRemovedMember(fields), e.Message == "request stats" && f.aboutSlowMethod(fields):
 		return true
 	case strings.Contains(e.Message, "Raft message since sending buffer is full"):
 		return receiverIsDown(fields) || f.repeats(e)
 	case slices.Contains(misdirectedMessages, e.Message):
 		return f.repeats(e)
 	case slices.ContainsFunc(quorumMessages, func(part string) bool { return strings.Contains(e.Message, part) }):
-		return f.exit.settling() || f.repeats(e)
+		return f.member.Settling() || f.repeats(e)
 	}
 	return false
 }
@@ -89,9 +89,9 @@ func fromRemovedMember(fields []zapcore.Field) bool {
 	})
 }
 
-// aboutHash reports whether a warning of a slow call is about a hash, which takes long in a large database.
-func aboutHash(fields []zapcore.Field) bool {
-	return slices.ContainsFunc(fields, func(f zapcore.Field) bool { return f.String == "/"+joinService+"/"+hashMethod })
+// aboutSlowMethod reports whether a warning of a slow call is about [Member.SlowMethod].
+func (f *noiseFilter) aboutSlowMethod(fields []zapcore.Field) bool {
+	return slices.ContainsFunc(fields, func(field zapcore.Field) bool { return field.String == f.member.SlowMethod })
 }
 
 func receiverIsDown(fields []zapcore.Field) bool {
