@@ -17,43 +17,57 @@ import (
 // Thousands of goroutines can share a Client. If they make requests faster than the member can handle them, the client
 // queues the requests, and sends keepalives and releases first. [WithMaxPending] limits that queue.
 type Client struct {
+	// Settings.
 	cfg           *config
 	endpoints     []string
 	requestPrefix string // of request ids; random, so that other clients cannot guess them
 
+	// The progress of Dial.
 	dialBegan, dialEnded time.Duration // by the client's clock
+	connected            chan struct{} // closed when the first stream is up
+	rejected             chan error    // receives the reason if the members reject the client's credentials
 
+	// Background goroutines.
 	ctx           context.Context // of all goroutines; its cause is why the client ended
 	cancel        context.CancelCauseFunc
 	wg            sync.WaitGroup
 	wakeKeepAlive chan struct{} // makes keepAliveLoop run now
-	connected     chan struct{} // closed when the first stream is up
-	rejected      chan error    // receives the reason if the members reject the client's credentials
 
-	mu             sync.Mutex
-	closed         bool
-	stream         *stream                      // nil: not connected
-	epoch          restframe.Epoch              // changes with each reported loss and each attach; see WithNewGrant
-	lastID         uint64                       // id of the last registered call
-	calls          map[uint64]*call             // calls without a result, by id
-	awaitingStream []*call                      // calls that wait for the next stream, except those in Session.awaitingAttach
-	delayed        []*call                      // calls that wait for their next retry
-	releasing      map[string][]*call           // background releases without a result, by the name of the lock
-	releaseCount   int                          // calls that release a hold; WithMaxPending does not count them
-	unconfirmed    []*Hold                      // wait for room in a keepalive; see holdsToConfirmLocked
-	sessions       map[uint64]*Session          // sessions that have not ended, by number
-	byID           map[SessionID]*Session       // open sessions
-	lastSession    uint64                       // counter for Session.number and for the request ids of OPENs
-	defaultSession *Session                     // nil until it is first needed
-	subscriptions  map[uint64]*subscriptionBase // by the id of their current request
-	dialFailures   map[string]error             // the last error of each endpoint
-	limitWarnAt    map[string]time.Duration     // by error code, when the client may warn of that limit again, by its clock
-	raisedTTL      time.Duration                // the longest TTL that a session has reached with WithTTLMax; new sessions start with it
-	nextCheck      time.Duration                // when keepAliveLoop must run again, by the client's clock; 0: no session is open
-	patience       patience
-	paused         time.Duration // how long the process was paused, not yet reported to the service
+	mu     sync.Mutex // guards all fields below
+	closed bool
 
-	clusterID, clusterIDFrom string // the cluster of the first member that reported one, and the endpoint of that member
+	// The connection.
+	stream                   *stream          // nil: not connected
+	dialFailures             map[string]error // the last error of each endpoint
+	clusterID, clusterIDFrom string           // the cluster of the first member that reported one, and the endpoint of that member
+
+	// Calls.
+	lastID         uint64                   // id of the last registered call
+	calls          map[uint64]*call         // calls without a result, by id
+	awaitingStream []*call                  // calls that wait for the next stream, except those in Session.awaitingAttach
+	delayed        []*call                  // calls that wait for their next retry
+	limitWarnAt    map[string]time.Duration // by error code, when the client may warn of that limit again, by its clock
+
+	// Sessions.
+	sessions       map[uint64]*Session    // sessions that have not ended, by number
+	byID           map[SessionID]*Session // open sessions
+	lastSession    uint64                 // counter for Session.number and for the request ids of OPENs
+	defaultSession *Session               // nil until it is first needed
+
+	// Keepalives.
+	nextCheck time.Duration // when keepAliveLoop must run again, by the client's clock; 0: no session is open
+	patience  patience
+	paused    time.Duration // how long the process was paused, not yet reported to the service
+	raisedTTL time.Duration // the longest TTL that a session has reached with WithTTLMax; new sessions start with it
+
+	// Holds and their releases.
+	epoch        restframe.Epoch    // changes with each reported loss and each attach; see WithNewGrant
+	unconfirmed  []*Hold            // wait for room in a keepalive; see holdsToConfirmLocked
+	releasing    map[string][]*call // background releases without a result, by the name of the lock
+	releaseCount int                // calls that release a hold; WithMaxPending does not count them
+
+	// Events and observations.
+	subscriptions map[uint64]*subscriptionBase // by the id of their current request
 }
 
 const dialWarnAfter = 5 * time.Second

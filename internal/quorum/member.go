@@ -55,50 +55,58 @@ const retryInterval = 200 * time.Millisecond
 
 // A Member is one running member. Its methods are safe for concurrent use.
 type Member struct {
+	// Settings, and the record of the data directory.
 	cfg    *resolvedConfig
 	log    *slog.Logger
+	record *foundingRecord
+
+	// The embedded etcd.
 	etcd   *embed.Etcd
 	server *etcdserver.EtcdServer
 	raft   raft.Node // nil: see etcdRaft
-	exit   *exitState
-	record *foundingRecord
-	ready  chan struct{}
 
-	stopPeers func() // closes the peer listener
+	// The start and the stop.
+	ready     chan struct{}
+	exit      *exitState
+	ctx       context.Context // canceled when Close begins
+	cancel    context.CancelCauseFunc
+	tasks     sync.WaitGroup // background goroutines
+	calls     sync.WaitGroup // calls between beginCall and endCall; Close waits for them
+	closeOnce sync.Once
+	closeErr  error
 
-	ctx    context.Context // canceled when Close begins
-	cancel context.CancelCauseFunc
-	tasks  sync.WaitGroup // background goroutines
-	calls  sync.WaitGroup // calls between beginCall and endCall; Close waits for them
-
-	mu          sync.Mutex
+	mu          sync.Mutex // guards only closing and grpcServers
 	closing     bool
 	grpcServers []*grpc.Server
 
-	transports []*http.Transport // see withDialer
+	// Connections to the other members.
+	stopPeers     func()                         // closes the peer listener
+	transports    []*http.Transport              // see withDialer
+	roster        roster                         // see presenceLoop
+	presenceLinks atomic.Pointer[http.Transport] // the connections that presenceLoop keeps open; nil: none
 
+	// The size of the log and the database.
 	written    writtenBytes // by this member, for compact
-	roster     roster       // see presenceLoop
+	mayCompact atomic.Int64 // see AllowCompaction
 	padding    padding      // that this member still has to propose
 	entryBytes atomic.Int64 // see FitLogInto; 0: maxEntryBytes
 	defragLock defragLock   // prevents defragmentation and snapshots at the same time
 
-	differences   atomic.Uint64 // number of comparisons in which this member's data differed from another's
-	suspect       atomic.Uint64 // the leader that this member wants to vote out; 0: none
-	mayCompact    atomic.Int64  // see AllowCompaction
+	// Reads.
 	committedTerm atomic.Uint64 // term in which this member has committed an entry as the only voter; 0: none; see commitInTerm
 
-	oldPeer       atomic.Pointer[string]            // see OldPeer
-	presenceLinks atomic.Pointer[http.Transport]    // the connections that presenceLoop keeps open; nil: none
-	packetLoss    atomic.Pointer[health.PacketLoss] // see ReadPacketLoss
-	probes        singleflight.Group                // see ProbeLeader
+	// Comparisons of data.
+	differences atomic.Uint64          // number of comparisons in which this member's data differed from another's
+	oldPeer     atomic.Pointer[string] // see OldPeer
 
-	// See health.Disk.
+	// A leader whose large packets are lost.
+	suspect    atomic.Uint64                     // the leader that this member wants to vote out; 0: none
+	packetLoss atomic.Pointer[health.PacketLoss] // see ReadPacketLoss
+	probes     singleflight.Group                // see ProbeLeader
+
+	// A leader with a slow disk; see health.Disk.
 	searches, handOvers atomic.Uint64
 	handedOver          atomic.Bool
-
-	closeOnce sync.Once
-	closeErr  error
 }
 
 // Start starts a member and returns as soon as the member runs, which may be before it has a quorum: see
