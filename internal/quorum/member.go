@@ -99,7 +99,7 @@ type Member struct {
 	differences atomic.Uint64          // number of comparisons in which this member's data differed from another's
 	oldPeer     atomic.Pointer[string] // see OldPeer
 
-	// A leader whose large packets are lost.
+	// A leader that stalls, or whose large packets are lost.
 	suspect    atomic.Uint64                     // the leader that this member wants to vote out; 0: none
 	packetLoss atomic.Pointer[health.PacketLoss] // see ReadPacketLoss
 	probes     singleflight.Group                // see ProbeLeader
