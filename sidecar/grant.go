@@ -91,18 +91,16 @@ type grantedHold struct {
 }
 
 // watchAll starts to watch the holds of one response, and returns those that it watches. The leader may have to confirm
-// each, and the locks stay unused meanwhile, so the watches start together. Near Limits.MaxHolds they start in turn,
-// because each must count the earlier ones.
+// each, and the locks stay unused meanwhile, so the watches start together.
 func (run *appRun) watchAll(ctx context.Context, p *proxyRequest, s *sdk.Session, grants []grantedHold) ([]*trackedHold, error) {
 	watched, errs := make([]*trackedHold, len(grants)), make([]error, len(grants))
-	together := len(grants) > 1 && run.holds.canTrack(len(grants))
 	var wg sync.WaitGroup
 	for i, g := range grants {
 		start := func() { watched[i], errs[i] = run.watch(ctx, p, s, g) }
-		if together {
+		if i < len(grants)-1 {
 			wg.Go(start)
 		} else {
-			start()
+			start() // most responses have one hold, which needs no goroutine
 		}
 	}
 	wg.Wait()

@@ -56,6 +56,7 @@ type requestHolds struct {
 
 	mu         sync.Mutex
 	tracked    map[holdKey]*trackedHold
+	starting   map[holdKey]int            // the number of starting watches of each hold that is not tracked yet
 	candidates map[ticket]holdKey         // the session's candidates and leaders, by ticket; see kindOfHold
 	releases   map[chan struct{}][]string // the names of each running release, by a channel that is closed afterwards
 	pending    map[string][]*pendingGrant // by name
@@ -67,7 +68,7 @@ type requestHolds struct {
 func newRequestHolds(s *sidecar, app *presence.Instance) *requestHolds {
 	return &requestHolds{
 		sidecar: s, tracked: map[holdKey]*trackedHold{}, candidates: map[ticket]holdKey{}, releases: map[chan struct{}][]string{},
-		pending: map[string][]*pendingGrant{}, inGrace: map[holdKey]*trackedHold{}, app: app,
+		pending: map[string][]*pendingGrant{}, inGrace: map[holdKey]*trackedHold{}, starting: map[holdKey]int{}, app: app,
 	}
 }
 
@@ -200,11 +201,27 @@ func (h *requestHolds) removeLocked(key holdKey) {
 	maps.DeleteFunc(h.candidates, func(_ ticket, candidate holdKey) bool { return candidate == key })
 }
 
-// canTrack reports whether n more holds fit into Limits.MaxHolds.
-func (h *requestHolds) canTrack(n int) bool {
+// reserve counts a hold against Limits.MaxHolds while its watch starts, unless the hold is tracked already or the limit is
+// reached. Several responses can report the same hold, and share its reservation.
+func (h *requestHolds) reserve(key holdKey) (known *trackedHold, full bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return len(h.tracked)+n <= h.sidecar.cfg.Limits.MaxHolds
+	if t := h.tracked[key]; t != nil {
+		return t, false
+	}
+	if h.starting[key] == 0 && len(h.tracked)+len(h.starting) >= h.sidecar.cfg.Limits.MaxHolds {
+		return nil, true
+	}
+	h.starting[key]++
+	return nil, false
+}
+
+// unreserveLocked undoes reserve. A hold that is tracked needs no reservation any more.
+func (h *requestHolds) unreserveLocked(key holdKey) {
+	h.starting[key]--
+	if h.starting[key] <= 0 || h.tracked[key] != nil {
+		delete(h.starting, key)
+	}
 }
 
 // track starts watching a hold in the answer to p, unless it is tracked already. It returns nil if Limits.MaxHolds is reached,
@@ -213,9 +230,7 @@ func (h *requestHolds) track(
 	ctx context.Context, p *proxyRequest, kind Kind, r *holdReport, s *sdk.Session, maxHold time.Duration,
 ) (*trackedHold, error) {
 	key := holdKey{r.Name, r.Token}
-	h.mu.Lock()
-	known, full := h.tracked[key], len(h.tracked) >= h.sidecar.cfg.Limits.MaxHolds
-	h.mu.Unlock()
+	known, full := h.reserve(key)
 	if known != nil {
 		return known, nil
 	}
@@ -228,11 +243,12 @@ func (h *requestHolds) track(
 	}
 	pending, sent := h.beginAdoption(p, r)
 	hold, err := s.Adopt(ctx, key.name, sdk.Token(key.token), r.Permits, sdk.WithNewGrant(sent), sdk.OnState(skipFirstHeld(h.onState)))
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	defer h.unreserveLocked(key)
 	if err != nil {
 		return nil, err
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
 	if pending.ended { // the answer to its release has overtaken that of Adopt
 		hold.Orphan()
 	}

@@ -140,6 +140,7 @@ type holdLimit struct {
 }
 
 // isWithinLimits reports whether the max_hold of each hold in a response outlasts its times. That is the usual case.
+// p.limits has the order of the reports, so each search continues behind the previous match.
 func (p *proxyRequest) isWithinLimits(reports []holdReport) bool {
 	for _, l := range p.limits {
 		i := slices.IndexFunc(reports, func(r holdReport) bool { return r.Name == l.name })
@@ -150,6 +151,7 @@ func (p *proxyRequest) isWithinLimits(reports []holdReport) bool {
 		if r.Deadline.After(l.end) || r.TTLMS >= l.left.Milliseconds() || r.AfterMS >= l.end.Sub(p.arrived).Milliseconds() {
 			return false
 		}
+		reports = reports[i+1:]
 	}
 	return true
 }

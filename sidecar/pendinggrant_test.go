@@ -128,6 +128,51 @@ func TestLeaderConfirmsTheHoldsOfSeveralLocksTogether(t *testing.T) {
 	eventually(t, "the sidecar has sent a read for each lock", func() bool { return reads.Load() >= 3 })
 }
 
+func TestWatchesThatAreStartingCountAgainstMaxHolds(t *testing.T) {
+	t.Parallel()
+	s := &sidecar{}
+	s.cfg.Limits.MaxHolds = 2
+	h := newRequestHolds(s, nil)
+	wantRoom := func(name string, want bool) {
+		t.Helper()
+		if _, full := h.reserve(holdKey{name: name}); full == want {
+			t.Fatalf("with the reservations %v, room for %s is %t; want %t", h.starting, name, !full, want)
+		}
+	}
+	wantRoom("a", true)
+	wantRoom("b", true)
+	wantRoom("c", false)
+	wantRoom("a", true) // a second response reports the same hold
+	h.unreserveLocked(holdKey{name: "a"})
+	wantRoom("c", false)
+	h.unreserveLocked(holdKey{name: "a"})
+	wantRoom("c", true)
+}
+
+func TestConcurrentRequestsForSeveralLocksStayWithinMaxHolds(t *testing.T) {
+	t.Parallel()
+	const maxHolds = 3
+	r := startSidecar(t, withMaxHolds(maxHolds))
+	session, bodies := openAppSession(t, r.appURL), make([]string, 8)
+	for i := range bodies {
+		name := testName(t, fmt.Sprint(i))
+		bodies[i] = fmt.Sprintf(`{"names":[%q,%q,%q],"request_id":"r%d","session":%q}`, name+"/a", name+"/b", name+"/c", i, session)
+		requestOK(t, post, member+"/v1/multilocks/acquire", bodies[i])
+	}
+	var wg sync.WaitGroup
+	for _, body := range bodies { // repetitions, whose watches start only when the leader has confirmed them
+		wg.Go(func() {
+			if resp, err := send(t.Context(), post, r.appURL+"/v1/multilocks/acquire", body); err != nil || resp.status != http.StatusOK {
+				t.Errorf("the acquire = %s, %v", resp.text, err)
+			}
+		})
+	}
+	wg.Wait()
+	if got := heldByRequests(t, r); strings.Count(got, testName(t, "")) != maxHolds {
+		t.Errorf("the sidecar watches %s; want %d holds", got, maxHolds)
+	}
+}
+
 func TestLeaderConfirmsAGrantThatAReleaseHasOverlapped(t *testing.T) {
 	t.Parallel()
 	for _, actions := range [][2]string{{"acquire", "release"}, {"release", "acquire"}} {
