@@ -11,7 +11,7 @@ import (
 
 const (
 	maxEndedHolds = 1 << 16
-	maxLookBack   = 1 << 10 // how many of a session's ended holds of one lock tokenOfRequest reads while the apply loop waits
+	maxLookBack   = 1 << 10 // how many ended holds lastToken reads while the apply loop waits
 )
 
 // endedHolds remembers how recent holds and waits have ended, to answer repeated releases and to explain
@@ -85,17 +85,16 @@ func (e *endedHolds) find(hold holdKey) *endedHold {
 }
 
 // lastToken returns the token of a session's contender that has ended last among those that match, or 0 if it finds none.
+// The holds of other locks in the same bucket also count against maxLookBack, because a busy lock can fill the whole ring.
 func (e *endedHolds) lastToken(of sessionLock, matches func(*endedHold) bool) Token {
 	left := maxLookBack
 	for slot := range e.bySession.candidates(of) {
-		switch h := &e.ring[slot]; {
-		case h.sessionLock != of:
-		case left == 0:
-			return 0
-		case matches(h):
+		if h := &e.ring[slot]; h.sessionLock == of && matches(h) {
 			return h.token
-		default:
-			left--
+		}
+		left--
+		if left == 0 {
+			break
 		}
 	}
 	return 0

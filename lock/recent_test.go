@@ -30,3 +30,23 @@ func TestRecentIndexFindsTheLastItemsNewestFirst(t *testing.T) {
 		}
 	})
 }
+
+func TestTheSearchForAnEndedHoldIsBoundedBesideABusyLock(t *testing.T) {
+	t.Parallel()
+	e := newEndedHolds()
+	e.bySession.newest = make([]int64, 1) // all locks share a bucket
+	end := func(of sessionLock) {
+		e.bySession.add(of)
+		e.ring = append(e.ring, endedHold{sessionLock: of, token: 7})
+	}
+	quiet, busy, matchesAll := sessionLock{1, "/quiet"}, sessionLock{2, "/busy"}, func(*endedHold) bool { return true }
+	end(quiet)
+	for range maxLookBack - 1 {
+		end(busy)
+	}
+	within := e.lastToken(quiet, matchesAll)
+	end(busy)
+	if beyond := e.lastToken(quiet, matchesAll); within != 7 || beyond != 0 {
+		t.Errorf("the token is %d within the bound, and %d beyond it; want 7 and 0", within, beyond)
+	}
+}
