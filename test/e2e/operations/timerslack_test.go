@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
+	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
 )
 
 func TestOnlyMembersRaiseTheirTimerSlack(t *testing.T) {
@@ -29,7 +30,7 @@ func TestOnlyMembersRaiseTheirTimerSlack(t *testing.T) {
 		t.Fatal(err)
 	}
 	if slices.Contains(build.Settings, debug.BuildSetting{Key: "CGO_ENABLED", Value: "1"}) {
-		return // such a member keeps its slack
+		skiptest.Skip(t, "a member with cgo keeps its timer slack; build it with CGO_ENABLED=0")
 	}
 	threads, err := os.ReadDir(process + "/task")
 	if err != nil {
@@ -38,7 +39,7 @@ func TestOnlyMembersRaiseTheirTimerSlack(t *testing.T) {
 	for _, thread := range threads {
 		got, err := os.ReadFile("/proc/" + thread.Name() + "/timerslack_ns")
 		if errors.Is(err, fs.ErrPermission) {
-			return // reading it needs CAP_SYS_NICE
+			skiptest.Skip(t, "reading the timer slack of a member needs CAP_SYS_NICE")
 		}
 		if err != nil || strings.TrimSpace(string(got)) != raised {
 			t.Errorf("thread %s has a timer slack of %q ns, err %v; want %s", thread.Name(), got, err, raised)
