@@ -33,6 +33,9 @@ type Client struct {
 	wg            sync.WaitGroup
 	wakeKeepAlive chan struct{} // makes keepAliveLoop run now
 
+	// Jobs.
+	leaderClock leaderClock
+
 	mu     sync.Mutex // guards all fields below
 	closed bool
 

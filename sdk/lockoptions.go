@@ -36,6 +36,7 @@ type lockConfig struct {
 	keepTerm         bool            // set by WithoutHandOver
 	retryFailed      bool            // set by WithRetryFailed
 	forget           bool            // set by WithForget
+	anySkipReason    bool            // a job's caller treats ErrHeld and ErrTooSoon alike
 	expect           time.Duration   // set by WithExpect; 0: none
 	limit            int             // of a semaphore; 0: not given
 	grant            restframe.Epoch // set by WithNewGrant

@@ -57,7 +57,9 @@ func WithForget() LockOption { return func(c *lockConfig) { c.forget = true } }
 // ran reports whether Once has called f. If so, err is as for Do. Otherwise err is nil or an error of
 // [Mutex.StartRun].
 func (c *Client) Once(ctx context.Context, name string, gap time.Duration, f func(ctx context.Context, token Token) error, opts ...LockOption) (ran bool, err error) {
-	run, err := c.Mutex(name, opts...).StartRun(ctx, gap)
+	m := c.Mutex(name, opts...)
+	m.cfg.anySkipReason = true
+	run, err := m.StartRun(ctx, gap)
 	switch {
 	case matchesAny(err, ErrHeld, ErrTooSoon):
 		return false, nil

@@ -39,6 +39,9 @@ func (m *Mutex) skipWithoutLock(ctx context.Context, waited func() time.Duration
 	if err != nil || !ok {
 		return 0, nil //nolint:nilerr // checkGap reports it
 	}
+	if m.client.leaderClock.hadReached(time.UnixMilli(notBefore), waited) {
+		return notBefore, nil
+	}
 	now, ok := m.leaderTime(ctx)
 	if !ok {
 		return 0, nil // the time of the grant decides instead
@@ -46,9 +49,11 @@ func (m *Mutex) skipWithoutLock(ctx context.Context, waited func() time.Duration
 	if !job.Blocks(time.UnixMilli(notBefore), last.Modified, now, waited()) {
 		return notBefore, nil
 	}
-	queue, _ := m.client.queueOf(ctx, m.name) // it only chooses the reason
-	if holder, held := queue.Holder(); held {
-		return 0, &HeldError{Name: m.name, Holder: holder, Position: queue.Total}
+	if !m.cfg.anySkipReason {
+		queue, _ := m.client.queueOf(ctx, m.name) // it only chooses the reason
+		if holder, held := queue.Holder(); held {
+			return 0, &HeldError{Name: m.name, Holder: holder, Position: queue.Total}
+		}
 	}
 	return 0, &TooSoonError{Name: m.name, NotBefore: time.UnixMilli(notBefore)}
 }
@@ -60,7 +65,11 @@ func (m *Mutex) leaderTime(ctx context.Context) (now time.Time, ok bool) {
 		return time.Time{}, false // the data of another program stays
 	}
 	check, err := lastCheck.Put(ctx, nil, repeatable)
-	return check.Modified, err == nil
+	if err != nil {
+		return time.Time{}, false
+	}
+	m.client.leaderClock.set(check.Modified)
+	return check.Modified, true
 }
 
 // checkGap returns an error unless the last run's gap was over when the call began. The hold has just been granted.
@@ -81,8 +90,13 @@ func (h *Hold) checkGap(ctx context.Context, waited func() time.Duration, over i
 			}
 		}
 		// A late response to the grant makes the call seem older than it is. That must not revive a gap that was over:
-		// the other machines have skipped because of this hold, so none would run the job.
-		if notBefore != over && job.Blocks(time.UnixMilli(notBefore), last.Modified, h.since, untilGrant) {
+		// the other machines have skipped because of this hold, so none would run the job. But the gap must be over at the
+		// grant, because the leader's clock may have been corrected since the early check has read it.
+		age := untilGrant
+		if notBefore == over {
+			age = 0
+		}
+		if job.Blocks(time.UnixMilli(notBefore), last.Modified, h.since, age) {
 			return &TooSoonError{Name: h.name, NotBefore: time.UnixMilli(notBefore)}
 		}
 	}

@@ -2,6 +2,7 @@ import { clearTimeout, setTimeout } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import { HeldError, type LockkeeperError, LostError, memberError } from "./errors.js";
 import { Holder, type HoldLimits } from "./hold.js";
+import type { LeaderClock } from "./leaderclock.js";
 import type { Place } from "./overflow.js";
 import { nameOf, sendRelease } from "./request.js";
 import type { Call, Participant, Session } from "./session.js";
@@ -18,6 +19,7 @@ const STREAM_LIMIT = "max-stream-waiting";
 export interface Client {
   readonly cluster: Cluster;
   readonly requestTimeoutMs: number;
+  readonly leaderClock: LeaderClock;
   /** Returns a session that has not ended. It throws if the client is closed. */
   session(): Session;
 }

@@ -66,10 +66,14 @@ export async function hasRunRecently(client: Client, name: string, call: JobCall
   const send = (request: Frame) => ask(client, name, request, call.deadline, call.signal);
   const [gap, lastCheck] = await Promise.all([send(get(name, "not-before")), send(get(name, "last-check"))]);
   const notBefore = timeIn(gap);
-  if (notBefore === undefined || !isVacant(lastCheck)) return false;
-  const written = await send(put(name, "last-check", "")); // only a write returns the leader's time
-  if (written.kind !== Kind.OK) return false;
-  if (blocks(gap, written.timeMs ?? 0, now() - call.began)) return true;
+  if (notBefore === undefined) return false;
+  if (!client.leaderClock.hadReached(notBefore, now() - call.began)) {
+    if (!isVacant(lastCheck)) return false;
+    const { kind, timeMs = 0 } = await send(put(name, "last-check", "")); // only a write returns the leader's time
+    if (kind !== Kind.OK) return false;
+    client.leaderClock.set(timeMs);
+    if (blocks(gap, timeMs, now() - call.began)) return true;
+  }
   call.over = notBefore;
   return false;
 }
@@ -85,6 +89,7 @@ export class Run {
   readonly #signal: AbortSignal | undefined;
   readonly #retryFailed: boolean;
   readonly #record: RunRecord;
+  #version: number | undefined; // of the record that this run has written at its start
   #unusedGap = false; // the gap may be stored, but the work has not begun
 
   constructor(client: Client, holder: Holder, { gapMs, retryFailed = false, forget }: OnceOptions, call: JobCall) {
@@ -158,7 +163,8 @@ export class Run {
       );
     }
     // A late response to the grant makes the call seem older. That must not revive a gap that was over.
-    if (timeIn(gap) !== this.#over && blocks(gap, holder.sinceMs, this.#waitedMs)) return false;
+    // But the gap must be over at the grant: the leader's clock may have been corrected meanwhile.
+    if (blocks(gap, holder.sinceMs, timeIn(gap) === this.#over ? 0 : this.#waitedMs)) return false;
     if (this.#record.forget && this.#waitedMs > FORGET_MARGIN_MS) {
       throw new UnavailableError(
         `job ${JSON.stringify(this.#name)}: the call has waited for ${String(Math.round(this.#waitedMs / 1000))} s, ` +
@@ -185,7 +191,9 @@ export class Run {
       return last.kind === Kind.ERROR && !FOREIGN.has(last.code) ? last : undefined;
     }
     this.#record.last_success_ms = numberIn(last, "last_success_ms");
-    return this.#holder.ask(this.#ifHeld(put(this.#name, "last-run", JSON.stringify(this.#record))));
+    const written = await this.#holder.ask(this.#ifHeld(put(this.#name, "last-run", JSON.stringify(this.#record))));
+    if (written.kind === Kind.OK) this.#version = written.dataVersion ?? 0;
+    return written;
   }
 
   async #recordEnd(result: Result): Promise<void> {
@@ -197,6 +205,12 @@ export class Run {
     if (this.#unusedGap || (result === "failed" && this.#retryFailed)) {
       // A deleted value would start at the same version again, so that a late reset could end a later gap.
       await send(this.#ifHeld(put(this.#name, "not-before", "0")));
+    }
+    // No later run has begun while the hold lasts, so the record needs no read. Its version alone would not prove that,
+    // because versions restart if the job is deleted.
+    if (this.#version !== undefined && !this.#holder.loss) {
+      const { code } = await send(this.#ifHeld(put(this.#name, "last-run", JSON.stringify(record), this.#version)));
+      if (code !== "not_holder" && code !== "bad_version") return;
     }
     // The hold may be lost, so the version protects the record of a later run.
     const last = await send(get(this.#name, "last-run"));

@@ -10,6 +10,7 @@ import { handOut, handOutAll, run } from "./handle.js";
 import type { Holder } from "./hold.js";
 import { hasRunRecently, Run, storeExpectation } from "./job.js";
 import { readLastRun } from "./lastrun.js";
+import { LeaderClock } from "./leaderclock.js";
 import { observe } from "./observation.js";
 import { fullName, prefixOf } from "./prefix.js";
 import { readHolders, readLeader } from "./query.js";
@@ -64,7 +65,7 @@ export class Lockkeeper implements AsyncDisposable {
       if (!this.#session || this.#session.ended()) this.#session = new Session(cluster, { ttlMs, graceMs });
       return this.#session;
     };
-    this.#client = { cluster, requestTimeoutMs, session };
+    this.#client = { cluster, requestTimeoutMs, leaderClock: new LeaderClock(), session };
   }
 
   /**

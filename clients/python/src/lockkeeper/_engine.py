@@ -23,6 +23,7 @@ from ._calls import UNANSWERED, Call, Calls
 from ._connector import Cluster, Connector
 from ._errors import Error, frame_error
 from ._latch import Latch
+from ._leaderclock import LeaderClock
 from ._log import log_in_background
 from ._overflow import Overflows
 from ._patience import Patience
@@ -66,6 +67,7 @@ class Engine:
         self.session: Session | None = None
         self.readers: dict[Reader, None] = {}
         self.timers = Timers()
+        self.leader_clock = LeaderClock()
         self.cluster, self.grace = cluster, grace
         self.closed = False  # it accepts no more calls, but may still keep the session for a grace
         self.closing = False  # the session has ended, and the engine is about to stop

@@ -55,6 +55,7 @@ class Job(Contender):
         self._gap_sent = False
         self._options = options
         self._record: dict[str, Any] = {}
+        self._version: int | None = None  # of the record that this run has written at its start
         self._called_at = _clock.now()
         self._over: int | None = None  # the end of a gap that the check without the lock has found over
         self._granted_at = 0.0
@@ -139,13 +140,18 @@ class Job(Contender):
             yield from self._store_expectation()
         # A write without the lock could follow the deletion of a job to forget, and would stay for ever.
         gap = Frame() if self._options.forget else (yield self._get("not-before"))
-        if time_in(gap) is not None and _is_vacant((yield self._get("last-check"))):
+        not_before, leader_clock = time_in(gap), self._engine.leader_clock
+        if not_before is not None and leader_clock.had_reached(not_before, self._waited_ms()):
+            self._over = not_before
+        elif not_before is not None and _is_vacant((yield self._get("last-check"))):
             now = yield self._put("last-check", b"")  # only a write returns the leader's time
-            if now.kind == Kind.OK and _blocks(gap, now.time_ms, self._waited_ms()):
-                self._finish()
-                self.fail(Held(f"{self} has run recently"))
-                return
-            self._over = time_in(gap) if now.kind == Kind.OK else None
+            if now.kind == Kind.OK:
+                leader_clock.set(now.time_ms)
+                if _blocks(gap, now.time_ms, self._waited_ms()):
+                    self._finish()
+                    self.fail(Held(f"{self} has run recently"))
+                    return
+                self._over = not_before
         self._checking = False
         super()._begin()
 
@@ -175,7 +181,8 @@ class Job(Contender):
         elif text and time_in(gap) is None:
             self.fail(Error(f"{path} is {text[:40]!r}, not a time; delete it, or use another name"))
         # A late response to the grant makes the call seem older. That must not revive a gap that was over.
-        elif time_in(gap) != self._over and _blocks(gap, now_ms, waited_ms):
+        # But the gap must be over at the grant: the leader's clock may have been corrected meanwhile.
+        elif _blocks(gap, now_ms, 0 if time_in(gap) == self._over else waited_ms):
             self.decided.set()
         elif self._options.forget and waited_ms > FORGET_MARGIN_MS:
             self.fail(
@@ -219,7 +226,10 @@ class Job(Contender):
             return Frame(kind=Kind.OK)
         if success := _number_in(last, "last_success_ms"):
             self._record["last_success_ms"] = success
-        return (yield self._in_order(self._put("last-run", _to_json(self._record))))
+        written = yield self._in_order(self._put("last-run", _to_json(self._record)))
+        if written.kind == Kind.OK:
+            self._version = written.data_version
+        return written
 
     def _end(self, result: str) -> None:
         """Begin the last steps. Unlike the others, they outlive the session."""
@@ -263,6 +273,12 @@ class Job(Contender):
             answer = yield self._if_held(self._put("not-before", b"0"))
             if answer.kind == Kind.ERROR and self._gap_sent and result == "not_started":
                 record["result"] = "lost"  # all machines skip the job now, which must raise a notice
+        # No later run has begun while the hold lasts, so the record needs no read. Its version alone would
+        # not prove that, because versions restart if the job is deleted.
+        if self._version is not None and not self._loss:
+            answer = yield self._if_held(self._put("last-run", _to_json(record), self._version))
+            if answer.code not in ("not_holder", "bad_version"):
+                return
         # The hold may be lost, so the version protects the record of a later run.
         last = yield self._get("last-run")
         if _number_in(last, "token") == self.token:
