@@ -49,6 +49,11 @@ func (b *bench) idle(ctx context.Context) (err error) {
 	if all = append(all, sidecars...); err != nil {
 		return err
 	}
+	othersEmpty, err := b.startOtherIdleClusters(ctx)
+	all = append(all, othersEmpty...)
+	if err != nil {
+		return err
+	}
 	n := b.scaleOps(idleClients, 1)
 	if err := b.measureIdle(ctx, all, n); err != nil {
 		return err
@@ -64,6 +69,9 @@ func (b *bench) idle(ctx context.Context) (err error) {
 	b.out.addPairs("idle: CPU that the holders add", subtract(ours.cores, oursEmpty.cores), subtract(etcd.cores, etcdEmpty.cores),
 		etcd.name, formatPercent)
 	b.out.addPairs("idle: traffic with the holders", ours.traffic, etcd.traffic, etcd.name, formatGB)
+	for _, other := range othersEmpty {
+		b.out.addPairs("idle: CPU without holders", oursEmpty.cores, other.cores, other.name, formatPercent)
+	}
 	always, watching := sidecars[1], sidecars[2]
 	b.out.addPairs("idle: CPU of a sidecar with --app-pid-file", watching.cores, always.cores, "with "+appAlways, formatPercent)
 	for pair := range slices.Chunk(sidecars[3:], 2) {
@@ -71,6 +79,24 @@ func (b *bench) idle(ctx context.Context) (err error) {
 		b.out.addPairs("idle: CPU of a sidecar with --app-pid-file", watching.cores, pair[1].cores, pair[1].name, formatPercent)
 	}
 	return nil
+}
+
+// startOtherIdleClusters returns a cluster without holders for each binary of -others. The caller closes them, also after an error.
+func (b *bench) startOtherIdleClusters(ctx context.Context) (list []*idleSystem, _ error) {
+	binaries, err := b.binaries(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { b.binary = binaries[0] }()
+	for _, b.binary = range binaries[1:] {
+		p, err := startLockkeeper(ctx, b, clusterSize)
+		if err != nil {
+			return list, err
+		}
+		p.name = filepath.Base(b.binary) + ", no holder"
+		list = append(list, &idleSystem{system: p})
+	}
+	return list, nil
 }
 
 // startIdleSidecars returns a single member, and for each binary a sidecar with --app-always and one with --app-pid-file.

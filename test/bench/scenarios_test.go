@@ -63,7 +63,8 @@ func TestOverloadReportsTheFloodAndTheBystanders(t *testing.T) {
 }
 
 func TestIdleReportsCPUAndTraffic(t *testing.T) {
-	report := runScaledScenario(t, "idle", "0.05")
+	report := runScaledScenario(t, "idle", "0.05", "-others", otherBinary(t))
+	checkFigures(t, report, `idle: CPU without holders \| #% \| #% \S+, no holder \| #`)
 	checkFigures(t, report, "Lockkeeper, no holder #% # GB")
 	checkFigures(t, report, `idle: traffic with the holders \| # GB \| # GB etcd \| #`)
 	checkFigures(t, report, `idle: CPU of a sidecar with --app-pid-file \| #% \| [\d.]+% with --app-always`)
