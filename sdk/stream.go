@@ -31,8 +31,6 @@ type stream struct {
 	flow
 	outgoing         [][]byte      // messages to write; each contains one or more frames
 	outgoingFirst    [][]byte      // the same for renewals; written before outgoing
-	sendTime         time.Duration // a reading of the client's clock that calls share; see sendTimeLocked
-	sendTimeRead     time.Time     // when sendTime was read; zero: before the last takeMessage
 	hasWriter        bool          // writeLoop or a caller of submit is responsible for writing outgoing
 	unsentBytes      int           // size of all messages to write, and of the one that is being written
 	uploads          []*call       // forwarded requests whose long bodies are not sent yet
@@ -195,7 +193,6 @@ func (st *stream) takeMessage() []byte {
 	if len(st.outgoingFirst) > 0 {
 		queue = &st.outgoingFirst
 	}
-	st.sendTimeRead = time.Time{}
 	next := (*queue)[0]
 	(*queue)[0] = nil
 	if *queue = (*queue)[1:]; len(*queue) == 0 {
