@@ -12,7 +12,7 @@ import (
 // at once, a hold when it is granted. Mutexes, semaphores, elections and MultiLocks all use it. The caller fills in the
 // fields in which their requests differ. If m uses the client's default session and that is lost, it sends f again
 // with a new session. The returned call has the hold, the holds or, for a ticket, the answer.
-func (m *Mutex) requestInSession(ctx context.Context, f *compactFrame) (*call, error) {
+func (m *Mutex) requestInSession(ctx context.Context, f *wire.Frame) (*call, error) {
 	if err := m.cfg.validate(); err != nil {
 		return nil, err
 	}
@@ -23,7 +23,7 @@ func (m *Mutex) requestInSession(ctx context.Context, f *compactFrame) (*call, e
 		if s == nil {
 			s = m.client.Session()
 		}
-		k := newCompactCall(s, *f)
+		k := newCall(s, *f)
 		k.cfg, k.accepted = m.cfg, accepted
 		k.step = firstStep(f)
 		k.frame.Transient = k.step == enqueuing

@@ -48,9 +48,9 @@ func (c *Client) releaseAbandonedLocked(k *call) {
 // undoAcquireLocked releases, in the background, whatever a finished call may have acquired. The service finds
 // the hold or waiter by the call's request id or, for an ENTER, the participant by its id.
 func (c *Client) undoAcquireLocked(k *call) {
-	f := compactFrame{Kind: requestKinds[k.frame.Kind].undo, Name: k.frame.Name, Names: k.frame.Names}
+	f := wire.Frame{Kind: requestKinds[k.frame.Kind].undo, Name: k.frame.Name, Names: k.frame.Names}
 	if f.Kind == wire.Exit {
-		f.rest = &wire.Frame{Participant: k.frame.rest.Participant}
+		f.Participant = k.frame.Participant
 	} else {
 		f.RequestID = k.frame.RequestID
 	}
@@ -60,11 +60,11 @@ func (c *Client) undoAcquireLocked(k *call) {
 }
 
 // cleanUpLocked sends a release for which no caller waits, after a delay. It returns nil if the session has ended.
-func (c *Client) cleanUpLocked(s *Session, f compactFrame, delay time.Duration) *call {
+func (c *Client) cleanUpLocked(s *Session, f wire.Frame, delay time.Duration) *call {
 	if s.phase == sessionEnded {
 		return nil
 	}
-	k := newCompactCall(s, f)
+	k := newCall(s, f)
 	k.abandoned, k.withdraws = true, true
 	k.onFinish = func(*wire.Frame, error) {}
 	c.startAfterLocked(k, delay)

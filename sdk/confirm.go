@@ -103,11 +103,11 @@ func (c *Client) verifyHoldLocked(h *Hold) {
 
 // newHoldersCall returns a call that asks for the contender with the token of h.
 func newHoldersCall(h *Hold) *call {
-	f := compactFrame{Kind: wire.Queue, Name: h.name, Token: int64(h.token), Limit: QueueLimit}
+	f := wire.Frame{Kind: wire.Queue, Name: h.name, Token: int64(h.token), Limit: QueueLimit}
 	if h.permits > 0 {
 		f.Kind = wire.Semaphore
 	}
-	return newCompactCall(h.session, f)
+	return newCall(h.session, f)
 }
 
 // isIn reports whether the answer to a newHoldersCall shows the hold.

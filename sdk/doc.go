@@ -154,7 +154,6 @@ package sdk
 //
 //	call.go               a request from its submission to its result: ids, timeouts, cancellation
 //	requestkinds.go       how the client treats each kind of request
-//	compactframe.go       the small form in which a call keeps its request
 //	wirelimits.go         rejects lists and maps that are too long for a member
 //	flow.go               limits the requests in flight, and lets urgent ones pass
 //	receive.go            dispatches a member's frames, and decides whether and when to retry

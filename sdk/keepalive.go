@@ -204,7 +204,7 @@ func (c *Client) handleKeepAliveLocked(st *stream, k *call, answer *wire.Frame, 
 		st.fail(err)
 		return
 	}
-	c.paused -= time.Duration(k.frame.rest.PausedMS) * time.Millisecond // what remains was not reported yet
+	c.paused -= time.Duration(k.frame.PausedMS) * time.Millisecond // what remains was not reported yet
 	for _, lost := range answer.Lost {
 		// A session that is being closed ends with the answer to its CLOSE. Until then, some of its locks may
 		// still be held.

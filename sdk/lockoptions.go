@@ -70,7 +70,7 @@ func (c *lockConfig) validate() error {
 }
 
 // addOptions adds the lock's options to a request.
-func (m *Mutex) addOptions(f *compactFrame) {
+func (m *Mutex) addOptions(f *wire.Frame) {
 	cfg := m.cfg
 	f.Name, f.Owner, f.Reason, f.Metadata = m.name, cfg.owner, cfg.reason, cfg.metadata
 	f.Compat, f.Mode, f.Deadlock = cfg.compat, cfg.mode, cfg.deadlockMode()

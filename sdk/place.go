@@ -23,7 +23,7 @@ const (
 )
 
 // firstStep returns the step with which a request begins. The stream has no ENQUEUE for several locks or a campaign.
-func firstStep(f *compactFrame) step {
+func firstStep(f *wire.Frame) step {
 	if f.WaitMS != 0 && requestKinds[f.Kind].enqueue != 0 {
 		return enqueuing
 	}
@@ -48,14 +48,15 @@ func (k *call) queueOn(st *stream) (size int) {
 	}
 	switch k.step {
 	case enqueuing:
-		f := k.frame.expand(&st.scratch)
+		f := &st.stepFrame
+		*f = k.frame
 		f.Kind, f.WaitMS = k.kind(), 0
 		return st.queueFrame(f)
 	case awaiting:
-		st.scratch = wire.Frame{Kind: wire.Await, ID: k.frame.ID, Ticket: k.place, WaitMS: -1, RequestID: k.frame.RequestID, Transient: true}
-		return st.queueFrame(&st.scratch)
+		st.stepFrame = wire.Frame{Kind: wire.Await, ID: k.frame.ID, Ticket: k.place, WaitMS: -1, RequestID: k.frame.RequestID, Transient: true}
+		return st.queueFrame(&st.stepFrame)
 	}
-	return st.queueFrame(k.frame.expand(&st.scratch))
+	return st.queueFrame(&k.frame)
 }
 
 // handleEnqueuedLocked continues a call whose ENQUEUE has made it a waiter.

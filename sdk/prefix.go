@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
 
 // WithPrefix puts prefix and a slash before each name that the program passes: with the prefix "prod", the lock "orders/42" is
@@ -69,7 +71,7 @@ func (p namePrefix) checkName(fullName string) error {
 }
 
 // checkRequest is checkName for the names of a request. Calls such as [Client.Mutex] cannot return that error themselves.
-func (p namePrefix) checkRequest(f *compactFrame) error {
+func (p namePrefix) checkRequest(f *wire.Frame) error {
 	for _, name := range f.Names {
 		if err := p.checkName(name); err != nil {
 			return err

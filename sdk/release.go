@@ -39,7 +39,7 @@ func newUnlockCall(h *Hold) *call {
 }
 
 func newReleaseCall(h *Hold) *call {
-	k := newCompactCall(h.session, compactFrame{Kind: wire.Release, Name: h.name, Token: int64(h.token)})
+	k := newCall(h.session, wire.Frame{Kind: wire.Release, Name: h.name, Token: int64(h.token)})
 	k.released, k.frees = h, &h.lifetime
 	if h.permits > 0 {
 		k.frame.Kind = wire.ReleasePermits

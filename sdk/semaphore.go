@@ -143,7 +143,7 @@ func (s *Semaphore) request(ctx context.Context, verb string, kind wire.Kind, n 
 	if n < 1 || n > maxPermits {
 		err = &InputError{Field: "n", Problem: fmt.Sprintf("is %d", n), Fix: "request 1 to 2^31-1 permits"}
 	} else {
-		k, err = s.mutex.request(ctx, &compactFrame{Kind: kind, WaitMS: waitMS, Permits: int64(n), PermitLimit: int64(s.mutex.cfg.limit)})
+		k, err = s.mutex.request(ctx, &wire.Frame{Kind: kind, WaitMS: waitMS, Permits: int64(n), PermitLimit: int64(s.mutex.cfg.limit)})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s %d of %s: %w", verb, n, quoteName(s.mutex.name), err)

@@ -48,9 +48,9 @@ type stream struct {
 	draining         bool          // the member has sent GOING, because it is stopping or no longer accepts the credentials; no new requests are sent
 	drainDeadline    time.Duration // when the client stops waiting for the answers of a stopping member
 
-	// scratch is where a call builds its request. A frame has about 1 kB, and on the stack it would make the stacks of
+	// stepFrame is where call.queueOn builds a request. A frame has about 1 kB, and on the stack it would make the stacks of
 	// the program's goroutines grow again after each garbage collection. Guarded by Client.mu.
-	scratch wire.Frame
+	stepFrame wire.Frame
 
 	overflows map[queueKey]*overflow // guarded by Client.mu
 	starved   list.List              // the overflows that need a slot, oldest first; guarded by Client.mu

@@ -35,25 +35,18 @@ func newSubscriptionBase(c *Client, impl subscriber) subscriptionBase {
 	return subscriptionBase{client: c, impl: impl, ended: make(chan struct{})}
 }
 
-// request returns the request that starts or continues the subscription. Client.mu must be held.
-func (b *subscriptionBase) request() compactFrame {
-	f := new(wire.Frame)
-	b.impl.fillRequest(f)
-	return compact(f)
-}
-
 // subscribe sends the first request and waits for the answer. If it returns an error, the subscription has
 // ended.
 func (b *subscriptionBase) subscribe(ctx context.Context) error {
 	c := b.client
-	k := newCompactCall(nil, compactFrame{})
+	k := newCall(nil, wire.Frame{})
 	// The answer must be handled before the frames that follow it.
 	k.onFinish = func(answer *wire.Frame, err error) {
 		b.handleAnswerLocked(k, answer, err)
 		k.done <- struct{}{}
 	}
 	c.mu.Lock()
-	k.frame = b.request()
+	b.impl.fillRequest(&k.frame)
 	err := c.submitLocked(k)
 	if err == nil && b.err == nil { // submitLocked may have ended the subscription already
 		b.setRequestLocked(k)
@@ -97,9 +90,10 @@ func (b *subscriptionBase) newRequestLocked() *call {
 	if c.calls[b.requestID] != nil {
 		return nil
 	}
-	k := newCompactCall(nil, b.request())
+	k := newCall(nil, wire.Frame{})
 	k.accepted = true
 	k.onFinish = func(answer *wire.Frame, err error) { b.handleAnswerLocked(k, answer, err) }
+	b.impl.fillRequest(&k.frame)
 	c.registerLocked(k)
 	b.setRequestLocked(k)
 	return k

@@ -37,7 +37,7 @@ var errWaitOver = errors.New("the wait is over")
 
 // request is [Mutex.requestInSession] with the limit of [WithWait]. The member does not get that limit, because the wait must
 // also end in an outage, and must not begin again after a reconnect.
-func (m *Mutex) request(ctx context.Context, f *compactFrame) (*call, error) {
+func (m *Mutex) request(ctx context.Context, f *wire.Frame) (*call, error) {
 	if m.cfg.wait == nil || f.WaitMS == 0 { // a try and an enqueue do not wait for the holder
 		return m.requestInSession(ctx, f)
 	}
