@@ -32,7 +32,7 @@ func (r *JointRelease) Next(t *znode.Tree) Step {
 		case part.Path == "" && !r.current:
 			return Step{State: Sync}
 		case len(ops) == 0, ops[0].Kind != znode.OpDelete, part.Foreign:
-			// Only a Release reports a loss, sends an OpCloseSession, and counts the acquires of a reentrant hold.
+			// Only a Release reports a loss, and counts the acquires of a reentrant hold.
 			return Step{State: Separately}
 		}
 		joint.Ops = append(joint.Ops, ops...)

@@ -7,17 +7,16 @@ import (
 	"github.com/lockkeeper/lockkeeper/internal/model/znode"
 )
 
-// A leader of version 0.11.0 ends all holds at an OpCloseSession, and closes no session at an OpDelete.
-func TestReleaseSendsACloseOnlyForTheLastHoldInItsTree(t *testing.T) {
+func TestReleaseClosesAOneShotSessionWithItsLastHold(t *testing.T) {
 	for _, tt := range []struct {
 		name     string
 		requests [][]string // the locks of each; the first request opens the session
-		want     znode.OpKind
+		closes   bool
 	}{
-		{"the only lock closes the session", [][]string{{"/a"}}, znode.OpCloseSession},
-		{"the first lock is deleted", [][]string{{"/a"}, {"/b"}}, znode.OpDelete},
-		{"a later lock is deleted", [][]string{{"/b"}, {"/a"}}, znode.OpDelete},
-		{"one of several locks is deleted", [][]string{{"/a", "/b"}}, znode.OpDelete},
+		{"the only lock closes the session", [][]string{{"/a"}}, true},
+		{"the first lock leaves it open", [][]string{{"/a"}, {"/b"}}, false},
+		{"a later lock leaves it open", [][]string{{"/b"}, {"/a"}}, false},
+		{"one of several locks leaves it open", [][]string{{"/a", "/b"}}, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w := &world{tree: znode.NewTree()}
@@ -26,8 +25,13 @@ func TestReleaseSendsACloseOnlyForTheLastHoldInItsTree(t *testing.T) {
 				w.commit(1, (&request{client: c, uuid: uuidFor("1"), session: 1}).ops(), nil)
 			}
 			r := attempt.Release{Contender: attempt.Contender{Dir: "/a", Session: 1}}
-			if step := r.Next(w.tree); len(step.Ops) != 1 || step.Ops[0].Kind != tt.want {
-				t.Errorf("the step is %+v; want one operation of kind %d", step, tt.want)
+			step := r.Next(w.tree)
+			if len(step.Ops) != 1 || step.Ops[0].Kind != znode.OpDelete {
+				t.Fatalf("the step is %+v; want one deletion", step)
+			}
+			w.commit(step.Session, step.Ops, nil)
+			if _, open := w.tree.Session(1); open == tt.closes {
+				t.Errorf("the session is open: %t; want %t", open, !tt.closes)
 			}
 		})
 	}

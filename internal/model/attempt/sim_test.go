@@ -256,7 +256,6 @@ func TestNoRaceRulesTakenOut(t *testing.T) {
 		{"an attempt takes the lock after the release of a ticket's hold", without(rule.WaitStandsForRequest), scenario{recipes: mutexes, numbered: true}, backAgain},
 		{"a release ends another hold of its one-shot session", without(rule.KeepOtherHolds), scenario{recipes: nestedLocks}, lostHold},
 		{"two owners with one request id get the same hold", without(rule.CompareOwners), scenario{recipes: keyedLocks}, sharedHold},
-		{"a late release closes the one-shot session of the next hold", without(rule.CloseOnlyWithHold), scenario{recipes: oneShots}, lostHold},
 	} {
 		t.Run(tt.accident, func(t *testing.T) {
 			w, seed, _ := find(tt.scenario, tt.rules, 20_000)

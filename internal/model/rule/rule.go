@@ -85,7 +85,6 @@ const (
 	RefuseAfterRemoval   // a member refuses a request only after the removal of its waiter is committed
 	JoinBeforeAnswer     // an attempt returns a hold only if the log shows that it uses the hold's znode
 	ChooseAgain          // a release whose znode has changed or is gone selects again
-	CloseOnlyWithHold    // a release closes a one-shot session only while the session has the selected hold
 	KeepOtherHolds       // the leader closes a one-shot session for a request only if the session has no other znode
 	CompareOwners        // a request without a session does not use the znode of another owner's request with its id
 	JoinWithOtherTickets // a wait relies on its ticket only if an enqueue or a wait has returned that
