@@ -175,7 +175,7 @@ func (r *request) ops() (ops []znode.Op) {
 			znode.Op{Kind: znode.OpBarrierReady, Path: "/d/ready", Version: 2, Data: []byte{}, ACL: znode.OpenACL})
 	}
 	for i := 0; r.tries && i < len(r.dirs); i++ {
-		ops = append(ops, znode.Op{Kind: znode.OpCheckFree, Node: znode.Ephemeral, Path: r.dirs[i], Protected: r.uuid, Shared: r.infix == reader.infix})
+		ops = append(ops, znode.Op{Kind: znode.OpCheckFree, Path: r.dirs[i], Protected: r.uuid, Shared: r.infix == reader.infix})
 	}
 	for _, dir := range r.dirs {
 		create.Path, create.Sequential = dir+"/_c_"+r.uuid+r.infix, true

@@ -153,6 +153,6 @@ func TestLateAttemptOfAnEndedRequestIsRejected(t *testing.T) {
 	// A try for several locks must not be refused while it has one of them.
 	other := acquire("/other", idOf(3))[1]
 	w.mustAs(1, withUse(other, Attempt{ID: 1}))
-	try := Op{Kind: OpCheckFree, Node: Ephemeral, Path: "/l", Protected: idOf(3)}
+	try := Op{Kind: OpCheckFree, Path: "/l", Protected: idOf(3)}
 	w.mustReject(ErrRequestEnded, Request{Session: 1, Ops: []Op{try, withUse(other, Attempt{ID: 2})}})
 }
