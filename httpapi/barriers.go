@@ -79,12 +79,12 @@ type doubleBarrierFields struct {
 
 // A listedParticipant is a participant of a double barrier as every client sees it.
 type listedParticipant struct {
-	ID      string `json:"id"`
-	Session string `json:"session,omitempty"`
-	Count   int    `json:"count,omitempty"`
-	Owner   string `json:"owner,omitempty"`
-	protocolFields
-	Since string `json:"since,omitempty"`
+	ID       string `json:"id"`
+	Session  string `json:"session,omitempty"`
+	Count    int    `json:"count,omitempty"`
+	Owner    string `json:"owner,omitempty"`
+	Protocol string `json:"protocol,omitempty"`
+	Since    string `json:"since,omitempty"`
 }
 
 func (c *call) sendDoubleBarrier(g barrier.DoubleBarrierState) error {
@@ -92,7 +92,7 @@ func (c *call) sendDoubleBarrier(g barrier.DoubleBarrierState) error {
 	participants := bodiesOf(g.Participants, func(p *barrier.Participant) listedParticipant {
 		return listedParticipant{
 			ID: p.ID, Session: sessionText(p.Session), Count: p.Count, Owner: p.Owner,
-			protocolFields: newProtocolFields(p.Protocol), Since: timeText(p.Since),
+			Protocol: p.Protocol, Since: timeText(p.Since),
 		}
 	})
 	return c.sendJSON(struct {

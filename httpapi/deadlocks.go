@@ -53,16 +53,16 @@ func (c *call) sendChain(chain lock.Chain) error {
 // An actorBody is an actor in a cycle or chain of waits, in which each actor waits for the next one. An actor is a session
 // together with an owner that its requests name: a session with two owners is two actors.
 type actorBody struct {
-	Session string `json:"session,omitempty"`
-	Owner   string `json:"owner,omitempty"`
-	protocolFields
-	Holds *lockRefBody `json:"holds,omitempty"`
-	Waits *lockRefBody `json:"waits,omitempty"`
+	Session  string       `json:"session,omitempty"`
+	Owner    string       `json:"owner,omitempty"`
+	Protocol string       `json:"protocol,omitempty"`
+	Holds    *lockRefBody `json:"holds,omitempty"`
+	Waits    *lockRefBody `json:"waits,omitempty"`
 }
 
 func newActorBody(a *lock.BlockedActor) actorBody {
 	return actorBody{
-		Session: sessionText(a.Session), Owner: a.Owner, protocolFields: newProtocolFields(a.Protocol),
+		Session: sessionText(a.Session), Owner: a.Owner, Protocol: a.Protocol,
 		Holds: optionalLockRef(&a.Holds), Waits: optionalLockRef(&a.Waits),
 	}
 }

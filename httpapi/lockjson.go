@@ -128,8 +128,8 @@ type contenderBody struct {
 	Owner    string            `json:"owner,omitempty"`
 	Reason   string            `json:"reason,omitempty"`
 	Metadata map[string]string `json:"metadata,omitempty"`
-	protocolFields
-	Enqueued string `json:"enqueued,omitempty"`
+	Protocol string            `json:"protocol,omitempty"`
+	Enqueued string            `json:"enqueued,omitempty"`
 	sinceFields
 	Mode          lock.Mode `json:"mode,omitempty"`
 	DelayedUntil  string    `json:"rests_until,omitempty"`
@@ -144,7 +144,7 @@ type contenderBody struct {
 func newContenderBody(c *lock.Contender, ends reservationEnds) *contenderBody {
 	body := &contenderBody{
 		Token: c.Token, Session: sessionText(c.Session), State: c.State, Permits: c.Permits, Position: c.Position,
-		Owner: c.Owner, Reason: c.Reason, Metadata: c.Metadata, protocolFields: newProtocolFields(c.Protocol),
+		Owner: c.Owner, Reason: c.Reason, Metadata: c.Metadata, Protocol: c.Protocol,
 		Enqueued: timeText(c.Enqueued), sinceFields: sinceFields{timeText(c.Since), c.SinceUnknown}, Mode: c.Mode,
 		DelayedUntil: timeText(c.DelayedUntil), Reservation: c.Reservation, Znode: c.Znode, waitFields: newWaitFields(c),
 	}

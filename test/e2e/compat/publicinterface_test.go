@@ -142,6 +142,9 @@ func schemaProblems(at string, old, now *openapi3.SchemaRef, seen map[*openapi3.
 	}
 	current := properties(now)
 	for name, property := range properties(old) {
+		if current[name] == nil && property.Value.Deprecated { // the next release may remove such a field
+			continue
+		}
 		if current[name] == nil {
 			problems = append(problems, at+" no longer has the field "+name)
 			continue
