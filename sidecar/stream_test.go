@@ -345,20 +345,6 @@ func TestOddRequestsDoNotBreakTheStream(t *testing.T) {
 	requestOK(t, post, lock+"/acquire", "")
 }
 
-func TestMemberThatServesNoRESTFramesCountsAsFailed(t *testing.T) {
-	t.Parallel()
-	old := restProxy{pass: func(f *wire.Frame) bool {
-		if f.ServesREST = false; f.Kind == wire.Open || f.Kind == wire.Attach || f.Kind == wire.REST {
-			t.Errorf("the old member gets %+v", f)
-		}
-		return true
-	}}.start(t, member)
-	lock := "/v1/locks/" + testName(t, "l") + "/acquire"
-	alone := startSidecar(t, withEndpoints(old), func(c *Config) { c.Limits.RetryTimeout = 200 * time.Millisecond }).appURL
-	wantUnavailable(t, alone, "upgrade the members before the sidecars")
-	requestOK(t, post, startSidecar(t, withEndpoints(old, member)).appURL+lock, "")
-}
-
 // wantUnavailable checks that /readyz and the errors of requests name the reason.
 func wantUnavailable(t *testing.T, app, reason string) {
 	t.Helper()

@@ -141,7 +141,7 @@ type blockerChain struct {
 // on. It also returns the whole response, for --json.
 func getBlockers(ctx context.Context, c *restclient.Client, name string) (json.RawMessage, *blockerChain, error) {
 	chain := &blockerChain{}
-	raw, err := c.Get(ctx, restclient.LockPath(name, "blockers"), restclient.Linearizable(), chain)
+	raw, err := c.Get(ctx, restclient.LockPath(name, "blockers"), nil, chain)
 	return raw, chain, err
 }
 

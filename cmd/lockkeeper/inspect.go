@@ -125,7 +125,7 @@ func expectedText(text string) string {
 // getLock reads the latest state of a lock. It also returns the whole response, for --json.
 func getLock(ctx context.Context, c *restclient.Client, name string) (json.RawMessage, *lockView, error) {
 	l := &lockView{}
-	raw, err := c.Get(ctx, restclient.LockPath(name, ""), restclient.Linearizable(), l)
+	raw, err := c.Get(ctx, restclient.LockPath(name, ""), nil, l)
 	return raw, l, err
 }
 
@@ -222,7 +222,7 @@ func showSemaphore(
 // getSemaphore reads the latest state of a semaphore. It also returns the whole response, for --json.
 func getSemaphore(ctx context.Context, c *restclient.Client, name string) (json.RawMessage, *semaphoreView, error) {
 	s := &semaphoreView{}
-	raw, err := c.Get(ctx, restclient.RoutePath("semaphores", name, ""), restclient.Linearizable(), s)
+	raw, err := c.Get(ctx, restclient.RoutePath("semaphores", name, ""), nil, s)
 	return raw, s, err
 }
 

@@ -93,7 +93,7 @@ func printIfZnode(ctx context.Context, w io.Writer, c *restclient.Client, name s
 
 func showBarrier(ctx context.Context, w io.Writer, cfg *clientConfig, c *restclient.Client, name string) error {
 	var b barrierState
-	raw, err := c.Get(ctx, restclient.RoutePath("barriers", name, ""), restclient.Linearizable(), &b)
+	raw, err := c.Get(ctx, restclient.RoutePath("barriers", name, ""), nil, &b)
 	switch {
 	case err != nil:
 		return err
@@ -120,7 +120,7 @@ type doubleBarrierView struct {
 
 func showDoubleBarrier(ctx context.Context, w io.Writer, cfg *clientConfig, c *restclient.Client, name string) error {
 	var b doubleBarrierView
-	raw, err := c.Get(ctx, restclient.RoutePath("double-barriers", name, ""), restclient.Linearizable(), &b)
+	raw, err := c.Get(ctx, restclient.RoutePath("double-barriers", name, ""), nil, &b)
 	if err != nil {
 		return err
 	}

@@ -51,7 +51,7 @@ func newLeader(a *app) *cobra.Command {
 	cmd.Flags().BoolVar(&valueOnly, "value", false, "print only the leader's value")
 	return clientCommand(a, cmd, func(ctx context.Context, cfg *clientConfig, c *restclient.Client, args []string) error {
 		var e electionView
-		raw, err := c.Get(ctx, restclient.RoutePath("elections", lockName(args[0]), ""), restclient.Linearizable(), &e)
+		raw, err := c.Get(ctx, restclient.RoutePath("elections", lockName(args[0]), ""), nil, &e)
 		if err != nil {
 			return err
 		}

@@ -156,7 +156,7 @@ func closeReleasedSession(ctx context.Context, c *restclient.Client, session str
 		return nil
 	}
 	if exit.Code(err) == exit.Uncertain {
-		if _, readErr := c.Get(ctx, path, restclient.Linearizable(), &struct{}{}); exit.Code(readErr) == exit.NotFound {
+		if _, readErr := c.Get(ctx, path, nil, &struct{}{}); exit.Code(readErr) == exit.NotFound {
 			return nil
 		}
 	}

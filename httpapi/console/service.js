@@ -49,7 +49,7 @@ const reasons = {
   stalled: ['This member makes no progress', 'Check its disk. Use another member.'],
   no_quorum: ['No quorum: this member cannot grant or release locks', 'Most members do not answer this one. Start those that are down, or look at the network. If the others have a quorum, they still expire sessions and grant locks.'],
   leader_unreachable: ['This member cannot reach the leader', 'Its clients can only read. Look at the network between the members. Another member may work.'],
-  old_cluster: ['This member cannot serve beside older members', 'Its /readyz says which member or storage format is too old. Use another member.'],
+  old_cluster: ['This member cannot serve beside older members', 'Its /readyz says which member is too old. Use another member.'],
   not_caught_up: ['This member is not up to date yet', 'It has just started, or was disconnected. Another member may work.'],
   shutting_down: ['This member is shutting down', 'Use another member.'],
 }

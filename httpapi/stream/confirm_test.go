@@ -79,8 +79,7 @@ func TestQueueWithATokenListsOnlyThatContender(t *testing.T) {
 	}
 }
 
-// The follower's tree has two holds that have ended. So only an answer from that tree would list them. Sidecars of 0.11.0 send a
-// revision with these reads.
+// The follower's tree has two holds that have ended. So only an answer from that tree would list them.
 func TestReadOfAHoldAsksTheLeaderAlsoWithARevision(t *testing.T) {
 	t.Parallel()
 	c := startSlowCluster(t)

@@ -44,11 +44,11 @@ func TestOldMembersAreRecognizedByVersionOrFormat(t *testing.T) {
 		{"dev", 0, true},
 		{"91e8994", 2, true},
 		{"v0.3.0", 3, true},
-		{"v0.10.0", 3, true},
-		{"0.10.0", 3, true},
-		{"v0.11.0", 3, false},
-		{"0.11.0", 3, false},
-		{"v0.11.0-acme", 3, false},
+		{"v0.11.0", 3, true},
+		{"0.11.0", 3, true},
+		{"v0.12.0", 3, false},
+		{"0.12.0", 3, false},
+		{"v0.12.0-acme", 3, false},
 		{"v1.2.0", 4, false},
 		{"dev", 3, false},
 		{"v0.0.0-20270101120000-0123456789ab", 3, false},
@@ -72,7 +72,7 @@ func TestMemberWithALowVersionNumberServesBesideItsLike(t *testing.T) {
 func TestMemberDoesNotBeginToServeBesideAnOldOne(t *testing.T) {
 	t.Parallel()
 	m := membertest.Start(t, 1)[0]
-	register(t, m, record.Registration{Name: "forgotten", Version: "v0.10.0", Format: record.Format3})
+	register(t, m, record.Registration{Name: "forgotten", Version: "v0.11.0", Format: record.Format3})
 	mustDo(t, m, create("/before")) // it serves already
 
 	m.Restart()

@@ -58,7 +58,7 @@ func TestEachRuleAtItsLimit(t *testing.T) {
 				"It keeps the keys that it knows, and learns of no new or withdrawn key.",
 		}},
 		{"an old member", func(m *Measurements) { m.OldMembers = []string{"b"} }, []string{
-			"old_member b: b is older than version 0.11.0, so it must not run beside a.",
+			"old_member b: b is older than version 0.12.0, so it must not run beside a.",
 		}},
 		{"no key of the issuer", func(m *Measurements) { m.Issuer.HasKeys = false }, []string{
 			"issuer_failed a: a gets no keys from https://example.com, the issuer of JWTs: 502. It accepts no JWT.",

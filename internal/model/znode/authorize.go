@@ -15,7 +15,7 @@ const (
 
 // SocketAccount is the Account of the sessions that were opened through a member's admin socket, whose clients have it
 // as a credential with [AccountScheme]. It is not a valid name for an [Account], so it gives no rights, and other clients
-// need the role [Operator] for these sessions. Members of version 0.11.0 record and check it like any account.
+// need the role [Operator] for these sessions.
 const SocketAccount = "(admin.sock)"
 
 // superScheme is the scheme of ZooKeeper's super user, who has every right.

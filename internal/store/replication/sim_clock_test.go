@@ -17,7 +17,7 @@ var simClocks = []int64{
 	clockOrigin + maxClockEpoch*millisInEpoch - 1, // a wrong clock, which leaves the range during the run
 	inYear(2060),
 	inYear(9999),
-	inYear(1970), // such a member takes over as those of 0.11.0 do, which do not read the clock
+	inYear(1970), // a clock that was never set
 	inYear(2025),
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 // tooOld is a version that must not run beside this one.
-const tooOld = "v0.10.0"
+const tooOld = "v0.11.0"
 
 // restartAs restarts a member with another binary, without waiting until it is ready.
 func restartAs(t *testing.T, m *clustertest.Member, binary string) {
@@ -34,7 +34,7 @@ func restartTooOld(t *testing.T, c *clustertest.Cluster, m *clustertest.Member) 
 	}
 }
 
-// TestMemberIsNotReadyBesideAnOlderOne upgrades a member while another one is older than 0.11.0. It must serve no client, and
+// TestMemberIsNotReadyBesideAnOlderOne upgrades a member while another one is older than 0.12.0. It must serve no client, and
 // say why, until that member is upgraded too.
 func TestMemberIsNotReadyBesideAnOlderOne(t *testing.T) {
 	t.Parallel()
@@ -45,7 +45,7 @@ func TestMemberIsNotReadyBesideAnOlderOne(t *testing.T) {
 	restartTooOld(t, c, old)
 	restartAs(t, upgraded, clustertest.Binary(t))
 
-	awaitResponse(t, upgraded.HTTP+"/readyz", http.StatusServiceUnavailable, old.Name+" is older than version 0.11.0")
+	awaitResponse(t, upgraded.HTTP+"/readyz", http.StatusServiceUnavailable, old.Name+" is older than version 0.12.0")
 	resp, err := httpcall.Send(t.Context(), httpcall.Request{Method: http.MethodPost, URL: upgraded.URL() + "/v1/locks/free/acquire"})
 	if err != nil || resp.StatusCode != http.StatusServiceUnavailable {
 		t.Errorf("an acquire at the upgraded member gets %d %s, %v; want 503", resp.StatusCode, resp.Body, err)
@@ -67,7 +67,7 @@ func TestMemberIsNotReadyBesideAnOlderOne(t *testing.T) {
 	holds.check(t, only(c, upgraded))
 }
 
-// TestOlderMemberStopsNoOther starts a member older than 0.11.0 beside two that serve. They must continue, and raise a notice
+// TestOlderMemberStopsNoOther starts a member older than 0.12.0 beside two that serve. They must continue, and raise a notice
 // until that member is upgraded.
 func TestOlderMemberStopsNoOther(t *testing.T) {
 	t.Parallel()
@@ -78,7 +78,7 @@ func TestOlderMemberStopsNoOther(t *testing.T) {
 		t.Helper()
 		clustertest.Eventually(t, clustertest.WaitTimeout, condition, func() bool {
 			notices := slices.DeleteFunc(c.Notices(t, others.Members[0]), func(n clustertest.Notice) bool {
-				return n.Kind != "old_member" || n.Member != old.Name || !strings.Contains(n.Text, "0.11.0")
+				return n.Kind != "old_member" || n.Member != old.Name || !strings.Contains(n.Text, "0.12.0")
 			})
 			active := slices.ContainsFunc(notices, func(n clustertest.Notice) bool { return n.Ended.IsZero() })
 			return len(notices) > 0 && active != ended

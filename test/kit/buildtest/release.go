@@ -46,7 +46,7 @@ func ReleaseAt(tb testing.TB, commit string) *Version {
 	return r
 }
 
-// Stamped returns a binary of the last release that reports another version, such as "v0.10.0". Tests use it in place of
+// Stamped returns a binary of the last release that reports another version, such as "v0.11.0". Tests use it in place of
 // a member of that version.
 func Stamped(tb testing.TB, version string) (binary string) {
 	tb.Helper()
