@@ -76,6 +76,8 @@ type Config struct {
 	Cluster   func() string   // returns the cluster's id
 	Endpoints func() []string // returns the members' HTTP addresses for stream clients
 
+	MaxLockDelay time.Duration // the limit of [lock.Config], for the handshake of streams; 0: not reported
+
 	Accounts       *access.Accounts // who the clients are, and what they may do; may be nil if no listener asks for accounts
 	AccountManager *access.Manager  // changes accounts; may be nil if no listener asks for accounts
 	Audit          *access.AuditLog // nil: off

@@ -38,7 +38,10 @@ func (r *route) mayBeCarried() bool {
 
 // hello returns the member's description of itself for a new stream client.
 func (a *API) hello() stream.Hello {
-	return stream.Hello{Member: a.cfg.Health().Member, Version: a.cfg.Version, Cluster: a.cfg.Cluster(), Endpoints: a.cfg.Endpoints()}
+	return stream.Hello{
+		Member: a.cfg.Health().Member, Version: a.cfg.Version, Cluster: a.cfg.Cluster(), Endpoints: a.cfg.Endpoints(),
+		MaxLockDelay: a.cfg.MaxLockDelay,
+	}
 }
 
 // serveStream upgrades the connection to a WebSocket and serves it until it closes. An error means that there was no

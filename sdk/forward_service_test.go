@@ -39,7 +39,9 @@ func startForwarder(t *testing.T) *forwarder {
 	f := &forwarder{t: t, name: "forward/" + rand.Text()}
 	proxy := frametest.Start(t, frametest.Config{Members: endpoints, Admit: func(int) bool { return !f.down.Load() }, Serve: f.serve})
 	t.Cleanup(proxy.Close)
-	forwarding := sdk.WithForwarding(restframe.Forwarding{OnDialFailure: func(error) {}, MaxResponseBytes: 1 << 20})
+	forwarding := sdk.WithForwarding(restframe.Forwarding{
+		OnDialFailure: func(error) {}, OnHandshake: func(time.Duration) {}, MaxResponseBytes: 1 << 20,
+	})
 	var err error
 	if f.client, err = sdk.Dial(testContext(t), proxy.Endpoints, forwarding, sdk.WithGrace(0), sdk.WithTTL(time.Hour)); err != nil {
 		t.Fatal(err)

@@ -24,8 +24,9 @@ type stream struct {
 	once        sync.Once
 	err         error // why the stream failed; valid after broken is closed
 
-	cluster string // the id of the member's cluster; empty: the member did not know it
-	alone   bool   // the member knew no other member that was online
+	cluster      string        // the id of the member's cluster; empty: the member did not know it
+	alone        bool          // the member knew no other member that was online
+	maxLockDelay time.Duration // the member's limit of lock-delays; 0: it has reported none
 
 	// Guarded by Client.mu.
 	flow
@@ -67,6 +68,7 @@ func newStream(t transport, endpoint string, hello *wire.Frame) *stream {
 		transport: t, endpoint: endpoint, flow: newFlow(int(hello.MaxInFlight)), maxMessageBytes: int(hello.MaxFrame),
 		wakeWriter: make(chan struct{}, 1), startSearch: make(chan struct{}, 1), broken: make(chan struct{}), endSearch: func() {},
 		overflows: map[queueKey]*overflow{}, cluster: hello.Cluster, alone: len(hello.Endpoints) <= 1,
+		maxLockDelay: time.Duration(hello.MaxLockDelayMS) * time.Millisecond,
 	}
 }
 

@@ -338,7 +338,7 @@ func (m *member) openCore(ctx context.Context) (err error) {
 		BrowserHosts: m.cfg.browserHosts(), MaxJobSeries: m.cfg.Limits.MaxJobSeries, MetricsJobNames: m.cfg.MetricsJobNames,
 		Metrics: metrics, Logger: m.log.With("component", "http"), Limits: m.httpLimits(), Version: m.cfg.Version,
 		Member: m.quorum.ID(), Cluster: m.clusterID, Endpoints: m.endpoints, Commands: m.adminCommands(), Console: m.console,
-		Connections: m.connections,
+		Connections: m.connections, MaxLockDelay: m.cfg.Limits.MaxLockDelay,
 	})
 	return err
 }

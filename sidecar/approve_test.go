@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/network/restframe"
 	"github.com/lockkeeper/lockkeeper/sdk"
@@ -19,7 +20,9 @@ import (
 // These tests call the parts of a sidecar directly, for moments that a request cannot hit reliably.
 
 // forwarding is the option of a client that a test gives to an upstream.
-var forwarding = sdk.WithForwarding(restframe.Forwarding{OnDialFailure: func(error) {}, MaxResponseBytes: 1 << 20})
+var forwarding = sdk.WithForwarding(restframe.Forwarding{
+	OnDialFailure: func(error) {}, OnHandshake: func(time.Duration) {}, MaxResponseBytes: 1 << 20,
+})
 
 // startRun returns a run of the application, with its session, in a sidecar without listeners.
 func startRun(t *testing.T) (*appRun, *sdk.Session) {

@@ -3,7 +3,6 @@ package sidecar
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -86,15 +85,13 @@ func (s *sidecar) commonRoutes(forApp bool) *http.ServeMux {
 }
 
 // serveReady reports whether the sidecar can forward requests now, and its member accepts the claims' lock-delays.
-func (s *sidecar) serveReady(w http.ResponseWriter, r *http.Request) {
+func (s *sidecar) serveReady(w http.ResponseWriter, _ *http.Request) {
 	connected := s.upstream.connectedMember() != ""
 	if connected && !s.isStopping() {
-		err := s.checkLockDelays(r.Context())
-		if errors.Is(err, errDelayRefused) {
+		if err := s.checkLockDelays(); err != nil {
 			probe.Refused(w, err.Error())
 			return
 		}
-		connected = err == nil
 	}
 	probe.Ready(w, s.isStopping(), connected, s.upstream.whyUnreachable())
 }

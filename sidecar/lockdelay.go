@@ -1,12 +1,10 @@
 package sidecar
 
 import (
-	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/url"
 	"sync/atomic"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
@@ -14,65 +12,38 @@ import (
 // A member refuses a lock-delay above its limit. The sidecar never gets that claim, so it fails /readyz, which stops a
 // rollout. See docs/adr/0057.
 
-const lockDelayField = "lock_delay"
-
-var errDelayRefused = errors.New("the member refuses the lock-delay")
-
-// A delaySupport records whether members accept a claim's lock-delay.
-type delaySupport struct {
-	checked atomic.Bool                    // a member has accepted it in checkLockDelay
-	refusal atomic.Pointer[sdk.InputError] // of the claim's last acquire; nil: none
+// A delayRefusal records whether a member has refused the lock-delay of a claim's last acquire.
+type delayRefusal struct {
+	last atomic.Pointer[sdk.InputError] // nil: it has not
 }
 
 // noteAcquire records the result of an acquire. err is nil if the acquire holds or waits.
-func (d *delaySupport) noteAcquire(err error) {
+func (d *delayRefusal) noteAcquire(err error) {
 	refusal, ok := errors.AsType[*sdk.InputError](err)
-	if !ok || refusal.Field != lockDelayField {
-		d.refusal.Store(nil)
-		return
+	if !ok || refusal.Field != "lock_delay" {
+		refusal = nil
 	}
-	d.refusal.Store(refusal)
-	d.checked.Store(false)
+	d.last.Store(refusal)
 }
 
-// checkLockDelays returns errDelayRefused if a member refuses a claim's lock-delay, and another error if none responds.
-func (s *sidecar) checkLockDelays(ctx context.Context) error {
+// checkLockDelays returns an error if the member refuses a claim's lock-delay.
+//
+// It cannot rely on the claims' acquires alone: in a pod, the application starts only after /readyz has succeeded, and the
+// acquires only after the application. So it also compares each delay with the limit in the member's handshake. A
+// handshake without a limit refuses nothing.
+func (s *sidecar) checkLockDelays() error {
+	limit := time.Duration(s.upstream.maxLockDelay.Load())
 	for _, c := range s.claims {
-		if err := c.checkLockDelay(ctx); err != nil {
-			return err
+		if limit > 0 && c.LockDelay > limit {
+			return c.delayRefusedError(fmt.Sprintf("is %v; this server takes up to %v", c.LockDelay, limit))
+		}
+		if refusal := c.delay.last.Load(); refusal != nil {
+			return c.delayRefusedError(refusal.Problem)
 		}
 	}
 	return nil
 }
 
-// checkLockDelay cannot rely on the claim's acquire alone: in a pod, the application starts only after /readyz has
-// succeeded, and the acquire only after the application. So it sends a request with an invalid deadlock mode. That request
-// never acquires anything, and members check its lock-delay first.
-func (c *claim) checkLockDelay(ctx context.Context) error {
-	if refusal := c.delay.refusal.Load(); refusal != nil {
-		return c.delayRefusedError(refusal.Field + " " + refusal.Problem)
-	}
-	if c.LockDelay == 0 || c.delay.checked.Load() {
-		return nil
-	}
-	path := "/v1/locks/" + c.Name + "/acquire"
-	if c.Kind == Election {
-		path = "/v1/elections/" + c.Name + "/campaign"
-	}
-	p := newRequest(post, &url.URL{Path: path})
-	p.parse(url.Values{lockDelayField: {c.LockDelay.String()}, "deadlock": {"invalid"}}.Encode(), nil)
-	result := c.sidecar.upstream.exchange(ctx, p)
-	if result.isIncomplete() {
-		return result.failure()
-	}
-	var problem struct{ Field, Detail string }
-	if json.Unmarshal(result.resp.body, &problem) == nil && problem.Field == lockDelayField {
-		return c.delayRefusedError(problem.Detail)
-	}
-	c.delay.checked.Store(problem.Field == "deadlock") // another refusal, such as that of the account, shows nothing
-	return nil
-}
-
-func (c *claim) delayRefusedError(detail string) error {
-	return fmt.Errorf("%w of %q: %s; raise the members' --max-lock-delay", errDelayRefused, c.Name, detail)
+func (c *claim) delayRefusedError(problem string) error {
+	return fmt.Errorf("the member refuses the lock-delay of %q: lock_delay %s; raise the members' --max-lock-delay", c.Name, problem)
 }

@@ -3,15 +3,16 @@ package sidecar
 import (
 	"net/http"
 	"strings"
-	"sync"
 	"testing"
 	"time"
+
+	"github.com/lockkeeper/lockkeeper/httpapi/wire"
 )
 
 func TestReadinessChecksLockDelaysBeforeTheApplicationStarts(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []Kind{Lock, Election} {
-		for delay, want := range map[time.Duration]string{time.Minute: "ready", time.Hour: "refused"} {
+		for delay, want := range map[time.Duration]string{time.Minute: "ready", time.Minute + time.Microsecond: "refused"} {
 			name := testName(t, string(kind)+want)
 			r := startSidecar(t, withClaims(Claim{Kind: kind, Name: name, LockDelay: delay}), func(c *Config) { c.App.Watch = WatchConnection })
 			var got response
@@ -27,32 +28,41 @@ func TestReadinessChecksLockDelaysBeforeTheApplicationStarts(t *testing.T) {
 	}
 }
 
-func TestProbeThatWaitsForAMemberReportsAStop(t *testing.T) {
+func TestReadinessSendsNoAcquire(t *testing.T) {
 	t.Parallel()
-	checking, stopping := make(chan struct{}), make(chan struct{})
-	noteCheck, noteStop := sync.OnceFunc(func() { close(checking) }), sync.OnceFunc(func() { close(stopping) })
-	slowCheck := behind(t, "/acquire", func(w http.ResponseWriter, r *http.Request, member http.Handler) {
-		noteCheck()
-		<-stopping
-		member.ServeHTTP(w, r)
-	})
-	defer noteStop()
+	proxy := restProxy{pass: func(f *wire.Frame) bool {
+		if f.Kind == wire.REST && f.Method != get {
+			t.Errorf("the member gets %s %s", f.Method, f.URI)
+		}
+		return true
+	}}.start(t, member)
 	claim := Claim{Kind: Lock, Name: testName(t, "l"), LockDelay: time.Minute}
-	r := startSidecar(t, slowCheck, withClaims(claim), func(c *Config) { c.App.Watch = WatchConnection })
-	go func() {
-		<-checking
-		r.beginStop()
-		noteStop()
-	}()
-	var got response
-	eventually(t, "the sidecar reaches a member", func() bool {
-		got = request(t, get, r.statusURL+"/readyz", "")
-		return got.string("status") != "unreachable"
-	})
-	if got.string("status") != "stopping" {
-		t.Errorf("/readyz = %d %s; want stopping", got.status, got.text)
+	r := startSidecar(t, withEndpoints(proxy), withClaims(claim), func(c *Config) { c.App.Watch = WatchConnection })
+	awaitReadiness(t, r.statusURL, "ready")
+}
+
+func TestFirstAcquireReportsALockDelayIfTheHandshakeHasNoLimit(t *testing.T) {
+	t.Parallel()
+	silent := restProxy{pass: func(f *wire.Frame) bool { f.MaxLockDelayMS = 0; return true }}.start(t, member)
+	claim := Claim{Kind: Lock, Name: testName(t, "l"), LockDelay: time.Hour}
+	r := startSidecar(t, withEndpoints(silent), withClaims(claim), func(c *Config) { c.App.Watch = WatchConnection })
+	awaitReadiness(t, r.statusURL, "ready")
+
+	openStream(t, r.appURL+"/app")
+	const reason = "lock_delay is 1h0m0s; this server takes up to 1m0s"
+	if got := awaitReadiness(t, r.statusURL, "refused"); !strings.Contains(got.string("reason"), reason) {
+		t.Errorf("/readyz = %s; want %q in it", got.text, reason)
 	}
-	stopInBackground(t, r)()
+}
+
+// awaitReadiness waits until /readyz reports the status, and returns that response.
+func awaitReadiness(t *testing.T, url, status string) (got response) {
+	t.Helper()
+	eventually(t, "/readyz reports "+status, func() bool {
+		got = request(t, get, url+"/readyz", "")
+		return got.string("status") == status
+	})
+	return got
 }
 
 func TestClaimWithALockDelayAndNoHookExpires(t *testing.T) {

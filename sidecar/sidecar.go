@@ -148,7 +148,9 @@ func (s *sidecar) dial(ctx context.Context) {
 		sdk.WithLogger(s.log), sdk.WithLabels(s.cfg.Labels),
 		sdk.WithCA(s.cfg.CAFile), sdk.WithCertificate(s.cfg.CertFile, s.cfg.KeyFile), sdk.WithSecretFile(s.cfg.SecretFile),
 		sdk.WithProgram(s.identity), sdk.WithEagerRenewal(), sdk.WithOnConnect(func(string) { s.upstream.failure.Store(nil) }),
-		sdk.WithForwarding(restframe.Forwarding{OnDialFailure: s.upstream.noteFailure, MaxResponseBytes: s.cfg.Limits.MaxResponseBytes}),
+		sdk.WithForwarding(restframe.Forwarding{
+			OnDialFailure: s.upstream.noteFailure, OnHandshake: s.upstream.noteHandshake, MaxResponseBytes: s.cfg.Limits.MaxResponseBytes,
+		}),
 	}
 	if s.cfg.Owner != "" {
 		options = append(options, sdk.WithOwner(s.cfg.Owner))

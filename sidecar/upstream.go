@@ -3,6 +3,7 @@ package sidecar
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/text/redact"
 	"github.com/lockkeeper/lockkeeper/sdk"
@@ -22,6 +23,9 @@ type upstream struct {
 
 	// failure is the last error of noteFailure. It is nil while the client has a stream.
 	failure atomic.Pointer[error]
+
+	// maxLockDelay is the last limit of noteHandshake, in nanoseconds.
+	maxLockDelay atomic.Int64
 }
 
 func newUpstream(cfg Config) *upstream {
@@ -57,6 +61,11 @@ func (u *upstream) awaitClient(ctx context.Context) (*sdk.Client, error) {
 
 // noteFailure records why the SDK client cannot connect.
 func (u *upstream) noteFailure(err error) { u.failure.Store(&err) }
+
+// noteHandshake records the member's limit of lock-delays. 0 means that the member has reported none.
+func (u *upstream) noteHandshake(maxLockDelay time.Duration) {
+	u.maxLockDelay.Store(int64(maxLockDelay))
+}
 
 // whyUnreachable returns why the SDK client has failed to connect since its last stream, or "" if it has not.
 func (u *upstream) whyUnreachable() string {

@@ -140,6 +140,7 @@ func (s *stream) hello(j *job) error {
 	a := &j.answer
 	a.Member, a.Cluster, a.Version, a.Endpoints = h.Member, h.Cluster, h.Version, h.Endpoints
 	a.MaxFrame, a.MaxInFlight = int64(l.MaxFrameBytes), int64(l.MaxInFlight)
+	a.MaxLockDelayMS = h.MaxLockDelay.Milliseconds()
 	a.ServesREST = s.server.cfg.REST != nil // a sidecar of version 0.12.0 leaves a member without it
 	return nil
 }

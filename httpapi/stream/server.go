@@ -88,6 +88,8 @@ type Hello struct {
 	Cluster   string   // the cluster's id
 	Version   string   // the member's version of Lockkeeper
 	Endpoints []string // HTTP addresses of all members
+
+	MaxLockDelay time.Duration // the longest lock-delay that the member accepts; 0: not reported
 }
 
 // A Server serves streams. It is safe for concurrent use. Close stops it.

@@ -72,6 +72,7 @@ type Frame struct {
 	MaxInFlight     int64    // largest number of requests without an answer, not counting waiting ones
 	Endpoints       []string // HTTP addresses of all members
 	ServesREST      bool     // this member accepts the kind REST
+	MaxLockDelayMS  int64    // largest lock_delay_ms that this member accepts; 0: not known
 	Method          string
 	URI             []byte            // the path and the query, as in the first line of an HTTP request
 	Headers         map[string]string // by their canonical names, such as Content-Type
@@ -149,6 +150,7 @@ func (m *Frame) append(b []byte, number int) []byte {
 	b = appendTexts(b, 55, m.Endpoints)
 	b = appendVarint(b, 56, uint64(m.LastToken))
 	b = appendBool(b, 57, m.ServesREST)
+	b = appendVarint(b, 58, uint64(m.MaxLockDelayMS))
 	b = appendText(b, 60, m.Value)
 	b = appendVarint(b, 61, uint64(m.Priority))
 	b = appendVarint(b, 62, uint64(m.Candidate))
@@ -290,6 +292,8 @@ func (m *Frame) decodeField(tag int, v uint64, data []byte) (err error) {
 		m.LastToken = int64(v)
 	case 57<<3 | typeVarint:
 		m.ServesREST = v != 0
+	case 58<<3 | typeVarint:
+		m.MaxLockDelayMS = int64(v)
 	case 60<<3 | typeBytes:
 		m.Value, err = decodeText(data)
 	case 61<<3 | typeVarint:

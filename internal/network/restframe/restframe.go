@@ -74,6 +74,10 @@ type Forwarding struct {
 	// or call the client.
 	OnDialFailure func(error)
 
+	// OnHandshake is called before the client begins to use a new stream, with the limit of lock-delays that the stream's
+	// member has reported. 0 means that it has reported none. It must not block or call the client.
+	OnHandshake func(maxLockDelay time.Duration)
+
 	// MaxResponseBytes limits the body of a response, unless that is an event stream.
 	MaxResponseBytes int
 
