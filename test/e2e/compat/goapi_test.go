@@ -25,7 +25,19 @@ var packagesForPrograms = []string{"./sdk", "./sdk/fence", "./sdk/sdktest", "./s
 
 // allowedChanges maps incompatible changes of these packages to the reason why they are accepted. The key is the change
 // as the test reports it. A name that the user docs show also needs its upgrade step in the changelog.
-var allowedChanges = map[string]string{}
+var allowedChanges = map[string]string{
+	restframeChange("(*Client).Forward", "func(context.Context, restframe.Request) (restframe.Response, error)"): onlyForTheSidecar,
+	restframeChange("WithForwarding", "func(restframe.Forwarding) Option"):                                       onlyForTheSidecar,
+	restframeChange("WithNewGrant", "func(restframe.Epoch) LockOption"):                                          onlyForTheSidecar,
+}
+
+const onlyForTheSidecar = "its comment has always said that programs cannot use it"
+
+// restframeChange returns the change of a name of the SDK whose signature has types of package restframe, which has moved.
+func restframeChange(name, signature string) string {
+	in := func(dir string) string { return strings.ReplaceAll(signature, "restframe", module+dir+"restframe") }
+	return "sdk: " + name + ": changed from " + in("/httpapi/") + " to " + in("/internal/network/")
+}
 
 // TestNoRaceGoAPIRemains compares the exported names of the packages for programs with those of the last release.
 // No name may be missing or have another type.
