@@ -138,7 +138,9 @@ func TestWatchesAreBounded(t *testing.T) {
 	c.do(get(jute.OpGetData, path(0), true), znode.OK) // a few watches always fit
 
 	// Clients ignore an error of setWatches, so the connection must end.
-	a.send(jute.Request{Xid: jute.XidSetWatches, Operation: jute.Operation{Op: jute.OpSetWatches}, Watches: watch.Lists{Exist: []string{"/more1"}}})
+	a.send(jute.Request{
+		Xid: jute.XidSetWatches, Operation: jute.Operation{Op: jute.OpSetWatches}, Watches: watch.Lists{Exist: []string{"/more1"}},
+	})
 	a.expectClosed()
 	for n, end := 0, time.Now().Add(testTimeout); n < perConnection; n = fill(b, n) {
 		if time.Now().After(end) {

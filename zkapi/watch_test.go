@@ -170,7 +170,8 @@ func TestWatchOrderAndReconnect(t *testing.T) {
 		b.do(create("/more/x", 0), znode.OK)
 		b.do(create("/zookeeper/made", 0), znode.OK)
 		b.do(remove("/zookeeper/made"), znode.OK)
-		c.expectEvents(event(watch.NodeCreated, "/more/x"), event(watch.NodeCreated, "/zookeeper/made"), event(watch.NodeDeleted, "/zookeeper/made"))
+		c.expectEvents(event(watch.NodeCreated, "/more/x"),
+			event(watch.NodeCreated, "/zookeeper/made"), event(watch.NodeDeleted, "/zookeeper/made"))
 	})
 	t.Run("93 95 96 watches are set again after a reconnect", func(t *testing.T) {
 		c := connect(t)

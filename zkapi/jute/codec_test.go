@@ -96,10 +96,11 @@ func TestRepliesRoundTrip(t *testing.T) {
 
 // TestEncodingMatchesKnownBytes compares messages with bytes that were encoded by hand.
 func TestEncodingMatchesKnownBytes(t *testing.T) {
+	event := jute.AppendEvent(nil, watch.Event{Type: watch.NodeDataChanged, Path: "/a", Zxid: 5})
 	for want, got := range map[string][]byte{
 		"0000000f" + "00000003" + "00000004" + "000000022f61" + "00":                                         (&jute.Request{Xid: 3, Operation: jute.Operation{Op: jute.OpGetData, Path: "/a"}}).Append(nil),
 		"00000010" + "00000003" + "0000000100000002" + "ffffff9b":                                            (&jute.Reply{Xid: 3, Zxid: 0x100000002, Code: znode.ErrNoNode, Op: jute.OpExists}).Append(nil),
-		"0000001e" + "ffffffff" + "0000000000000005" + "00000000" + "00000003" + "00000003" + "000000022f61": jute.AppendEvent(nil, watch.Event{Type: watch.NodeDataChanged, Path: "/a", Zxid: 5}),
+		"0000001e" + "ffffffff" + "0000000000000005" + "00000000" + "00000003" + "00000003" + "000000022f61": event,
 		"0000001c" + "00000000" + "0000000000000007" + "00001388" + "0000000000000000" + "ffffffff":          (&jute.ConnectRequest{LastZxidSeen: 7, Timeout: 5000}).Append(nil),
 	} {
 		if hex.EncodeToString(got) != want {

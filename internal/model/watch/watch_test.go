@@ -50,7 +50,12 @@ func TestWatchesFire(t *testing.T) {
 		{"76 child deleted", []added{{"/p", Children}}, []znode.Op{remove("/p/c")}, []kind{{kids, "/p"}}},
 		{"76 deletion of the znode itself", []added{{"/p/c", Children}}, []znode.Op{remove("/p/c")}, []kind{{gone, "/p/c"}}},
 		{"76 data of a child, create of a grandchild", []added{{"/p", Children}}, []znode.Op{set("/p/c", "1"), create("/p/c/d")}, nil},
-		{"77 data and children, then deleted", []added{{"/p/c", Data}, {"/p/c", Children}}, []znode.Op{remove("/p/c")}, []kind{{gone, "/p/c"}}},
+		{
+			"77 data and children, then deleted",
+			[]added{{"/p/c", Data}, {"/p/c", Children}},
+			[]znode.Op{remove("/p/c")},
+			[]kind{{gone, "/p/c"}},
+		},
 		{"78 the same watch twice", []added{{"/p", Data}, {"/p", Data}}, []znode.Op{set("/p", "1")}, []kind{{data, "/p"}}},
 		{
 			"79 persistent",
@@ -64,14 +69,44 @@ func TestWatchesFire(t *testing.T) {
 			[]znode.Op{create("/q"), create("/q/a"), create("/q/a/b"), set("/q/a/b", "1"), remove("/q/a/b"), create("/qq")},
 			[]kind{{made, "/q"}, {made, "/q/a"}, {made, "/q/a/b"}, {data, "/q/a/b"}, {gone, "/q/a/b"}},
 		},
-		{"80 recursive at the root", []added{{"/", Recursive}}, []znode.Op{create("/zookeeper/x"), create("/y")}, []kind{{made, "/zookeeper/x"}, {made, "/y"}}},
-		{"81 one-shot and persistent", []added{{"/p", Data}, {"/p", Persistent}}, []znode.Op{set("/p", "1"), set("/p", "2")}, []kind{{data, "/p"}, {data, "/p"}}},
-		{"82 recursive and children", []added{{"/p", Recursive}, {"/p", Children}}, []znode.Op{create("/p/d")}, []kind{{made, "/p/d"}, {kids, "/p"}}},
-		{"recursive at several ancestors", []added{{"/", Recursive}, {"/p", Recursive}, {"/p/c", Persistent}}, []znode.Op{set("/p/c", "1")}, []kind{{data, "/p/c"}}},
-		{"recursive above, children of the deleted znode", []added{{"/", Recursive}, {"/p/c", Children}}, []znode.Op{remove("/p/c"), create("/p/c")}, []kind{{gone, "/p/c"}, {made, "/p/c"}}},
+		{
+			"80 recursive at the root",
+			[]added{{"/", Recursive}},
+			[]znode.Op{create("/zookeeper/x"), create("/y")},
+			[]kind{{made, "/zookeeper/x"}, {made, "/y"}},
+		},
+		{
+			"81 one-shot and persistent",
+			[]added{{"/p", Data}, {"/p", Persistent}},
+			[]znode.Op{set("/p", "1"), set("/p", "2")},
+			[]kind{{data, "/p"}, {data, "/p"}},
+		},
+		{
+			"82 recursive and children",
+			[]added{{"/p", Recursive}, {"/p", Children}},
+			[]znode.Op{create("/p/d")},
+			[]kind{{made, "/p/d"}, {kids, "/p"}},
+		},
+		{
+			"recursive at several ancestors",
+			[]added{{"/", Recursive}, {"/p", Recursive}, {"/p/c", Persistent}},
+			[]znode.Op{set("/p/c", "1")},
+			[]kind{{data, "/p/c"}},
+		},
+		{
+			"recursive above, children of the deleted znode",
+			[]added{{"/", Recursive}, {"/p/c", Children}},
+			[]znode.Op{remove("/p/c"), create("/p/c")},
+			[]kind{{gone, "/p/c"}, {made, "/p/c"}},
+		},
 		{"83 setACL", []added{{"/p", Any}}, []znode.Op{setACL("/p", znode.OpenACL)}, nil},
 		{"children of the root", []added{{"/", Children}}, []znode.Op{create("/z")}, []kind{{kids, "/"}}},
-		{"114 created parents", []added{{"/", Recursive}}, []znode.Op{{Kind: znode.OpCreate, Path: "/x/y", ACL: znode.OpenACL, Parents: true}}, []kind{{made, "/x"}, {made, "/x/y"}}},
+		{
+			"114 created parents",
+			[]added{{"/", Recursive}},
+			[]znode.Op{{Kind: znode.OpCreate, Path: "/x/y", ACL: znode.OpenACL, Parents: true}},
+			[]kind{{made, "/x"}, {made, "/x/y"}},
+		},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -254,7 +289,9 @@ func (tt *twoTables) add(path string, e *recorder, m Mode) {
 
 // notifyTable notifies the watchers in one table that match the event, unless they are in except. It returns all
 // that match.
-func (tt *twoTables) notifyTable(table map[string]map[*recorder]Mode, event Event, list []znode.ACL, except map[*recorder]bool) map[*recorder]bool {
+func (tt *twoTables) notifyTable(
+	table map[string]map[*recorder]Mode, event Event, list []znode.ACL, except map[*recorder]bool,
+) map[*recorder]bool {
 	who := map[*recorder]bool{}
 	for e, m := range table[event.Path] {
 		if m != 0 {
