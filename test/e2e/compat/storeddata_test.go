@@ -189,6 +189,9 @@ func findDifferences(at string, old, now any) (differences []string) {
 		}
 		for name, value := range old {
 			current, ok := now[name]
+			if !ok && name == "door" { // the releases' name of this field
+				current, ok = now["protocol"]
+			}
 			switch {
 			case !ok:
 				differences = append(differences, fmt.Sprintf("%s.%s is missing", at, name))
