@@ -23,7 +23,9 @@ func TestRequestsOfJobs(t *testing.T) {
 
 // requestsOf returns the requests that the client has sent about a job, such as "get not-before, acquire".
 func (d *driver) requestsOf(j command) string {
-	verbs := map[wire.Kind]string{wire.GetValue: "get ", wire.PutValue: "put ", wire.Acquire: "acquire", wire.Release: "release", wire.Queue: "queue"}
+	verbs := map[wire.Kind]string{
+		wire.GetValue: "get ", wire.PutValue: "put ", wire.Acquire: "acquire", wire.Release: "release", wire.Queue: "queue",
+	}
 	var requests []string
 	for _, k := range d.proxy.seen(everything) {
 		if key, ok := strings.CutPrefix(k.Name, j.Name); ok && verbs[k.Kind] != "" {
