@@ -103,7 +103,7 @@ package sdk
 // Scheduled jobs:
 //
 //	once.go               Client.Once, its options, and the gap between two runs
-//	onceskip.go           decides whether a call comes too soon
+//	onceskip.go           skips a call that comes too soon, without the lock or under it
 //	oncerun.go            StartRun and LastRun: the record of a run
 //	onceend.go            Finish: records the end of a run
 //	oncefailedstart.go    records a job that could not start
@@ -126,7 +126,7 @@ package sdk
 //	hold.go               Hold, Token and State; Unlock and Release
 //	lifetime.go           the context and the Lost channel of a hold or a session
 //	block.go              runs the function of a Do, and releases afterwards
-//	grace.go              WithGrace: keeps a lock after its work was interrupted
+//	grace.go              WithGrace and its default: keeps a lock after its work was interrupted
 //	holdwatch.go          the goroutine behind WithMaxHold, WithProgress and OnState
 //	sessionalarm.go       wakes those goroutines while a renewal is overdue
 //	confirm.go            asks whether holds still exist, with keepalives and after a reconnect

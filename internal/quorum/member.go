@@ -1,4 +1,4 @@
-// Package quorum runs one member of the replicated log: an embedded etcd server behind a small API.
+// Package quorum runs one member of the replicated log: an embedded etcd server behind a small API. README.md maps its files.
 //
 // # Guarantees
 //
