@@ -163,7 +163,7 @@ package sdk
 //	connect.go            the reconnect loop, its backoff, and the handshake
 //	dialround.go          the order and the timeouts in which the client tries endpoints
 //	slowmember.go         looks for another member while an answer is overdue
-//	onecluster.go         rejects a member of another cluster
+//	onecluster.go         makes the first connection, and rejects a member of another cluster
 //	stream.go             queues frames, and writes them as messages
 //	transport.go          the WebSocket
 //
