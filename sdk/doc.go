@@ -104,6 +104,7 @@ package sdk
 //
 //	once.go               Client.Once, its options, and the gap between two runs
 //	onceskip.go           skips a call that comes too soon, without the lock or under it
+//	leaderclock.go        estimates the leader's time, so that a job need not ask for it
 //	oncerun.go            StartRun and LastRun: the record of a run
 //	onceend.go            Finish: records the end of a run
 //	oncefailedstart.go    records a job that could not start
