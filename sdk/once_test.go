@@ -102,15 +102,10 @@ func TestTheEndOfARunLongAfterItsGapNeedsTheHoldIfTheJobIsToBeForgotten(t *testi
 		synctest.Test(t, func(t *testing.T) {
 			f := newFakeCluster(fakeTTL)
 			serveData(f, new(time.Duration))
-			serve, guarded, writes := f.afterRequest, false, 0
+			serve, guarded := f.afterRequest, false
 			f.afterRequest = func(s *fakeStream, r *wire.Frame) bool {
 				if r.Kind == wire.PutValue {
 					guarded = r.Lock != ""
-					writes++
-					if writes == 3 { // the first attempt to record the end, which always depends on the hold
-						s.sendLocked(&wire.Frame{Kind: wire.Error, ID: r.ID, Code: wire.CodeNotHolder})
-						return false
-					}
 				}
 				return serve(s, r)
 			}

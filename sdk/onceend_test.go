@@ -16,7 +16,7 @@ func TestAnUnansweredRecordDelaysTheReleaseForOneTTLButNotTheCall(t *testing.T) 
 		serveData(f, new(time.Duration))
 		serve, ended := f.afterRequest, false
 		f.afterRequest = func(s *fakeStream, r *wire.Frame) bool {
-			return (!ended || r.Kind != wire.PutValue) && serve(s, r)
+			return (!ended || r.Kind != wire.GetValue) && serve(s, r)
 		}
 		c := f.client(t, WithTTL(ttl))
 		began := time.Now()

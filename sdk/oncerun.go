@@ -32,7 +32,6 @@ type Run struct {
 	hold    *Hold
 	record  job.Record
 	granted time.Duration // when the hold was granted, by the client's clock
-	written *Value        // the record of its start; nil: none, or the write has no answer
 	hasGap  bool          // the run has stored its gap
 }
 
@@ -118,10 +117,7 @@ func (r *Run) recordStart(ctx context.Context) error {
 		return err // a write would erase the last success
 	}
 	r.record.LastSuccessMS = previous.LastSuccessMS
-	written, err := data.Put(ctx, r.record.Encode(), IfHeld(r.hold))
-	if err == nil {
-		r.written = &written
-	}
+	_, err = data.Put(ctx, r.record.Encode(), IfHeld(r.hold))
 	return err
 }
 

@@ -89,7 +89,6 @@ export class Run {
   readonly #signal: AbortSignal | undefined;
   readonly #retryFailed: boolean;
   readonly #record: RunRecord;
-  #version: number | undefined; // of the record that this run has written at its start
   #unusedGap = false; // the gap may be stored, but the work has not begun
 
   constructor(client: Client, holder: Holder, { gapMs, retryFailed = false, forget }: OnceOptions, call: JobCall) {
@@ -191,9 +190,7 @@ export class Run {
       return last.kind === Kind.ERROR && !FOREIGN.has(last.code) ? last : undefined;
     }
     this.#record.last_success_ms = numberIn(last, "last_success_ms");
-    const written = await this.#holder.ask(this.#ifHeld(put(this.#name, "last-run", JSON.stringify(this.#record))));
-    if (written.kind === Kind.OK) this.#version = written.dataVersion ?? 0;
-    return written;
+    return this.#holder.ask(this.#ifHeld(put(this.#name, "last-run", JSON.stringify(this.#record))));
   }
 
   async #recordEnd(result: Result): Promise<void> {
@@ -205,12 +202,6 @@ export class Run {
     if (this.#unusedGap || (result === "failed" && this.#retryFailed)) {
       // A deleted value would start at the same version again, so that a late reset could end a later gap.
       await send(this.#ifHeld(put(this.#name, "not-before", "0")));
-    }
-    // No later run has begun while the hold lasts, so the record needs no read. Its version alone would not prove that,
-    // because versions restart if the job is deleted.
-    if (this.#version !== undefined && !this.#holder.loss) {
-      const { code } = await send(this.#ifHeld(put(this.#name, "last-run", JSON.stringify(record), this.#version)));
-      if (code !== "not_holder" && code !== "bad_version") return;
     }
     // The hold may be lost, so the version protects the record of a later run.
     const last = await send(get(this.#name, "last-run"));

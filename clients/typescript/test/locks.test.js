@@ -466,7 +466,7 @@ test("once gives up the record of a run after a TTL, and releases the lock", { t
   let ran = false;
   const relay = await startFrameRelay(
     member,
-    ({ kind, id }) => ran && kind === Kind.PUT_VALUE && { kind: Kind.WAITING, id },
+    ({ kind, id }) => ran && kind === Kind.GET_VALUE && { kind: Kind.WAITING, id },
   );
   const locks = newClient(t, relay, { ttlMs: 9000, requestTimeoutMs: Infinity });
   assert.equal(await locks.once("unrecorded", { gapMs: 1 }, () => (ran = true)), true);

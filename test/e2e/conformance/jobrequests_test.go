@@ -17,7 +17,7 @@ func TestRequestsOfJobs(t *testing.T) {
 		{"a job sends only the requests that it needs", eachClient(requestsOfAJob)},
 		{"a corrected clock repeats no run", eachClient(correctedClock)},
 		{"a loss that overtakes the end of a run does not hide its result", eachClient(lossBeforeTheEnd)},
-		{"the end of a run cannot change a record with the same version", eachClient(recreatedRecord)},
+		{"the end of a run keeps another program's value with the record's version", eachClient(replacedRecord)},
 	})
 }
 
@@ -39,7 +39,7 @@ func (d *driver) requestsOf(j command) string {
 func requestsOfAJob(s *scene, c client) {
 	const (
 		check     = "get not-before, get last-check, put last-check"
-		underLock = "acquire, get not-before, get last-run, put last-run, put not-before, put last-run, release"
+		underLock = "acquire, get not-before, get last-run, put last-run, put not-before, get last-run, put last-run, release"
 	)
 	shortCheck := "get not-before"
 	if c.name == "typescript" { // it sends both reads together
@@ -81,37 +81,27 @@ func correctedClock(s *scene, c client) {
 	d.skips(j) // the client still remembers the wrong time
 }
 
-// endAfterLoss lets the work of a new job return, and takes its lock while the record of that end is on its way.
-func endAfterLoss(s *scene, d *driver) (k *call, write *packet) {
-	j := job(time.Hour)
-	k = d.hold(j)
+// lossBeforeTheEnd lets the work of a new job return, and takes its lock while the record of that end is on its way.
+func lossBeforeTheEnd(s *scene, c client) {
+	j, d := job(time.Hour), s.start(c, longTTL)
+	k := d.hold(j)
 	trapped := d.proxy.trap(writes(j, "last-run"))
 	k.release()
-	write = trapped()
+	write := trapped()
 	d.proxy.linger(write.link)
 	s.force(j, k.token)
-	return k, write
-}
-
-func lossBeforeTheEnd(s *scene, c client) {
-	d := s.start(c, longTTL)
-	k, write := endAfterLoss(s, d)
 	d.proxy.deliver(write)
-	values := s.valuesOf(k.command)
+	values := s.valuesOf(j)
 	s.eventually("the record has a result", func() bool { return strings.Contains(string(values.get("last-run")), "result") })
 	values.wantRecord(k, "succeeded")
 }
 
-func recreatedRecord(s *scene, c client) {
-	d, next := s.start(c, longTTL), s.start(c, longTTL)
-	k, write := endAfterLoss(s, d)
-	values := s.valuesOf(k.command)
-	values.endGap()
-	s.require(values.client.Data(k.Name + "/last-run").Delete(s.t.Context()))
-	running := next.hold(values.job)
-	d.proxy.deliver(write)
-	if k.next("lost", "done", "error").Event == "lost" { // only some drivers report a loss after the work
-		k.next("done", "error")
-	}
-	values.wantRecord(running, "")
+// replacedRecord replaces the record during a job's first run, so both values have the version 0.
+func replacedRecord(s *scene, c client) {
+	j, d := job(time.Hour), s.start(c, longTTL)
+	k, values := d.hold(j), s.valuesOf(j)
+	s.require(values.client.Data(j.Name + "/last-run").Delete(s.t.Context()))
+	values.put("last-run", "of another program")
+	finish(k)
+	values.want("last-run", "of another program")
 }

@@ -55,7 +55,6 @@ class Job(Contender):
         self._gap_sent = False
         self._options = options
         self._record: dict[str, Any] = {}
-        self._version: int | None = None  # of the record that this run has written at its start
         self._called_at = _clock.now()
         self._over: int | None = None  # the end of a gap that the check without the lock has found over
         self._granted_at = 0.0
@@ -226,10 +225,7 @@ class Job(Contender):
             return Frame(kind=Kind.OK)
         if success := _number_in(last, "last_success_ms"):
             self._record["last_success_ms"] = success
-        written = yield self._in_order(self._put("last-run", _to_json(self._record)))
-        if written.kind == Kind.OK:
-            self._version = written.data_version
-        return written
+        return (yield self._in_order(self._put("last-run", _to_json(self._record))))
 
     def _end(self, result: str) -> None:
         """Begin the last steps. Unlike the others, they outlive the session."""
@@ -273,12 +269,6 @@ class Job(Contender):
             answer = yield self._if_held(self._put("not-before", b"0"))
             if answer.kind == Kind.ERROR and self._gap_sent and result == "not_started":
                 record["result"] = "lost"  # all machines skip the job now, which must raise a notice
-        # No later run has begun while the hold lasts, so the record needs no read. Its version alone would
-        # not prove that, because versions restart if the job is deleted.
-        if self._version is not None and not self._loss:
-            answer = yield self._if_held(self._put("last-run", _to_json(record), self._version))
-            if answer.code not in ("not_holder", "bad_version"):
-                return
         # The hold may be lost, so the version protects the record of a later run.
         last = yield self._get("last-run")
         if _number_in(last, "token") == self.token:
