@@ -12,7 +12,9 @@ func TestDeadlocksAreListed(t *testing.T) {
 	b := newFixture()
 	a := b.start(t)
 	rec := do(t, a, http.MethodGet, "/v1/deadlocks?consistency=linearizable", "")
-	const want = `"cycle":[{"session":"0000000000000007","owner":"ann","protocol":"rest","holds":{"name":"x","token":9,"state":"held","since":"2026-03-04T12:00:00.0000005Z"},"waits":{"name":"y","token":12,"state":"waiting","since":"2026-03-04T12:00:00.0000005Z"}},`
+	const want = `"cycle":[{"session":"0000000000000007","owner":"ann","protocol":"rest",` +
+		`"holds":{"name":"x","token":9,"state":"held","since":"2026-03-04T12:00:00.0000005Z"},` +
+		`"waits":{"name":"y","token":12,"state":"waiting","since":"2026-03-04T12:00:00.0000005Z"}},`
 	if rec.Code != http.StatusOK || !strings.Contains(rec.Body.String(), want) || !strings.Contains(rec.Body.String(), `"actors":2`) || !strings.Contains(rec.Body.String(), `"search_limit":4096`) {
 		t.Errorf("GET /v1/deadlocks = %d %s; want 200 with the cycle", rec.Code, rec.Body)
 	}

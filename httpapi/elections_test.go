@@ -44,7 +44,8 @@ func TestElections(t *testing.T) {
 	zookeeper := wantFields(t, post("enqueue", `{"session":"`+lease.FormatID(z.Session.ID)+`","value":"zookeeper"}`), http.StatusAccepted, nil)
 
 	seen := wantFields(t, get(), http.StatusOK, map[string]any{"state": "leader", "total": 4})
-	if leader := seen["leader"].(map[string]any); leader["value"] != "one" || number(leader, "token") != token || leader["protocol"] != nil || leader["owner"] != nil {
+	if leader := seen["leader"].(map[string]any); leader["value"] != "one" || number(leader, "token") != token ||
+		leader["protocol"] != nil || leader["owner"] != nil {
 		t.Errorf("leader = %v; want the first candidate, without owner and protocol", leader)
 	}
 	if list := seen["candidates"].([]any); len(list) != 3 || list[0].(map[string]any)["priority"] != 5.0 || list[0].(map[string]any)["owner"] != "ann" {
