@@ -274,7 +274,7 @@ PORTABLE_TEST := LK_TEST_PROGRAM='$(CURDIR)/bin/portable/lockkeeper' scripts/go-
 portable portable-all: export GOFLAGS := $(GOFLAGS) -tags=$(PORTABLE_TAGS)
 portable portable-all: export CGO_ENABLED := 0
 
-# The tests of test/e2e/faults that apply to it, and their cases that do not: see docs/run-under-a-lock-reference.md#macos.
+# The tests of test/e2e/faults that apply to it, and their cases that do not: see docs/reference/run-under-a-lock-reference.md#macos.
 PORTABLE_FAULTS := LockCommand|ForcedReleaseEndsTheCommand|OnceWhoseGuard|TheTerminal|AsUnderFlock
 LINUX_FAULTS    := Flock/(Ctrl-Z|Ctrl-C_spares|ignored_signals|.*pid_namespace)|Flock/.*/pid_namespace
 

@@ -10,7 +10,7 @@ import (
 
 // The patterns exclude hidden files, such as those of editors. .dockerignore must admit each page.
 //
-//go:embed README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md docs/[^.]*.md docs/adr/[^.]*.md docs/internals/[^.]*.md
+//go:embed README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md docs/[^.]*.md docs/*/[^.]*.md
 var pages embed.FS
 
 // Manual returns the manual's Markdown files by their paths in the source tree, such as "docs/runbook.md". Another

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// docs/http-api-reference.md must list each error code of the REST API with its status. docs/runbook.md must explain the
+// docs/reference/http-api-reference.md must list each error code of the REST API with its status. docs/runbook.md must explain the
 // codes that only streams or the sidecar use. Neither may list a code that does not exist.
 func TestErrorCodesInDocsMatchTheCode(t *testing.T) {
 	read := func(path ...string) string {
@@ -54,8 +54,8 @@ func TestErrorCodesInDocsMatchTheCode(t *testing.T) {
 			}
 		}
 	}
-	_, api, _ := strings.Cut(read("docs", "http-api-reference.md"), "\n## Errors\n")
-	compare("docs/http-api-reference.md", rows(api, "(?m)^\\| `([a-z_]+)` \\| (\\d{3}) \\|"), known)
+	_, api, _ := strings.Cut(read("docs", "reference", "http-api-reference.md"), "\n## Errors\n")
+	compare("docs/reference/http-api-reference.md", rows(api, "(?m)^\\| `([a-z_]+)` \\| (\\d{3}) \\|"), known)
 	_, runbook, _ := strings.Cut(read("docs", "runbook.md"), "\n## Error codes\n")
 	codes = slices.DeleteFunc(codes, func(code string) bool { return slices.Contains(rest, code) })
 	compare("docs/runbook.md", rows(runbook, "(?m)^\\| `([a-z_]+)` \\|"), codes)

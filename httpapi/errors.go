@@ -53,7 +53,7 @@ type problem struct {
 }
 
 // problems maps errors to responses, for REST and for streams. The first match wins. Codes that streams never send
-// have no constant in package wire. docs/http-api-reference.md describes each code.
+// have no constant in package wire. docs/reference/http-api-reference.md describes each code.
 var problems = []problem{
 	{errInput, http.StatusBadRequest, wire.CodeBadRequest, "The request is not understood", false},
 	{lock.ErrHeld, http.StatusLocked, wire.CodeLockHeld, "The lock is held", false},

@@ -107,13 +107,13 @@ func TestWrappedErrorsFindTheirProblem(t *testing.T) {
 }
 
 func TestEveryRouteIsDocumented(t *testing.T) {
-	text, err := os.ReadFile("../docs/http-api-reference.md")
+	text, err := os.ReadFile("../docs/reference/http-api-reference.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range routes() {
 		if !strings.Contains(string(text), "`"+r.method+" "+r.pattern+"`") {
-			t.Errorf("docs/http-api-reference.md does not describe %s %s", r.method, r.pattern)
+			t.Errorf("docs/reference/http-api-reference.md does not describe %s %s", r.method, r.pattern)
 		}
 	}
 }

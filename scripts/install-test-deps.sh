@@ -19,8 +19,8 @@ need cron cron                       # examples/cron
 need faketime faketime               # examples/cron
 need openssl openssl                 # checks the certificates of "lockkeeper cert"
 need chromium chromium               # opens web pages that attack a member
-need nginx nginx                     # the reverse proxy in docs/proxy.md
-need haproxy haproxy                 # the other proxy in docs/proxy.md
+need nginx nginx                     # the reverse proxy in docs/cluster/proxy.md
+need haproxy haproxy                 # the other proxy in docs/cluster/proxy.md
 need gunicorn gunicorn               # test/e2e/appservers
 need cgi-fcgi libfcgi-bin            # sends that suite's requests to PHP-FPM
 need nft nftables                    # lost packets, and the balancer in test/e2e/failover
@@ -36,7 +36,7 @@ need javac default-jdk-headless      # compiles clients/java, and other clients 
 need mvn maven                       # builds clients/java, and downloads Apache Kafka, which Debian does not package
 command -v initdb >/dev/null 2>&1 || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql) # for test/e2e/fencesql, which starts its own server
 compgen -G '/usr/sbin/php-fpm*' >/dev/null || missing+=(php-fpm) # test/e2e/appservers
-[ -e /usr/share/java/postgresql.jar ] || missing+=(libpostgresql-jdbc-java) # the Java code in docs/fencing.md
+[ -e /usr/share/java/postgresql.jar ] || missing+=(libpostgresql-jdbc-java) # the Java code in docs/programs/fencing.md
 [ -e /usr/lib/rabbitmq/bin/rabbitmq-server ] || missing+=(rabbitmq-server) # examples/consumer
 [ -e /usr/share/java/curator-recipes.jar ] || missing+=(libcurator-recipes-java)
 /usr/bin/python3 -c 'import kazoo' 2>/dev/null || missing+=(python3-kazoo)

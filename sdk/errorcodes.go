@@ -65,7 +65,7 @@ var errorsByCode = map[string]error{
 // A RemoteError is an error of the service that has no type of its own. It matches the sentinel of its
 // code, or none if this package does not know the code.
 type RemoteError struct {
-	Code    string // see docs/http-api-reference.md, for example "storage_full"
+	Code    string // see docs/reference/http-api-reference.md, for example "storage_full"
 	Message string
 	err     error
 }

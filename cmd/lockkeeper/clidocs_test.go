@@ -18,8 +18,8 @@ import (
 )
 
 func TestGeneratedCLIReference(t *testing.T) {
-	const file = "docs/cli-reference.md"
-	want := cliReference()
+	const file = "docs/reference/cli-reference.md"
+	want := cliReference(readManual(t))
 	if os.Getenv("LK_UPDATE_DOCS") == "1" {
 		if err := os.WriteFile(sourceTree+"/"+file, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
@@ -31,7 +31,7 @@ func TestGeneratedCLIReference(t *testing.T) {
 }
 
 // cliReference returns a page with the help of all commands.
-func cliReference() string {
+func cliReference(m *manual.Manual) string {
 	root := newRoot(&app{})
 	root.InitDefaultCompletionCmd("bash") // like Execute
 	var page, sections strings.Builder
@@ -43,7 +43,7 @@ func cliReference() string {
 		for _, cmd := range root.Commands() {
 			if cmd.GroupID == group.ID && cmd.IsAvailableCommand() {
 				fmt.Fprintf(&page, "- [`%s`](#%[1]s): %s\n", cmd.Name(), cmd.Short)
-				writeReference(&sections, cmd, "##")
+				writeReference(m, &sections, cmd, "##")
 			}
 		}
 	}
@@ -52,16 +52,14 @@ func cliReference() string {
 	return page.String() + sections.String()
 }
 
-// guideLink returns the link to a page of the manual, or to a section such as "concepts#step".
-func guideLink(topic string) string {
-	if strings.Contains(topic, "#") {
-		return strings.Replace(topic, "#", ".md#", 1)
-	}
-	return topic + ".md"
+// guideLink returns the link from the reference to a page of the manual, or to a section such as "safety#step".
+func guideLink(m *manual.Manual, topic string) string {
+	page, _, _ := strings.Cut(topic, "#")
+	return "../" + m.Page(page).Name + ".md" + strings.TrimPrefix(topic, page)
 }
 
 // writeReference writes the sections of cmd and its subcommands.
-func writeReference(page *strings.Builder, cmd *cobra.Command, level string) {
+func writeReference(m *manual.Manual, page *strings.Builder, cmd *cobra.Command, level string) {
 	help, guide, _ := strings.Cut(cmp.Or(cmd.Long, cmd.Short+"."), readMore)
 	fmt.Fprintf(page, "\n%s %s\n\n```text\n%s\n", level, strings.TrimPrefix(cmd.CommandPath(), "lockkeeper "), strings.TrimSpace(help))
 	if !cmd.HasSubCommands() {
@@ -72,7 +70,7 @@ func writeReference(page *strings.Builder, cmd *cobra.Command, level string) {
 	}
 	page.WriteString("```\n")
 	if guide != "" && cmd.GroupID != "" {
-		fmt.Fprintf(page, "\nRead more: [%s](%s).\n", guide, guideLink(guide))
+		fmt.Fprintf(page, "\nRead more: [%s](%s).\n", guide, guideLink(m, guide))
 	}
 	flags := docFlags(cmd.Flags())
 	if own, ok := withoutConnectionFlags(flags); ok {
@@ -91,7 +89,7 @@ func writeReference(page *strings.Builder, cmd *cobra.Command, level string) {
 	}
 	for _, sub := range cmd.Commands() {
 		if sub.IsAvailableCommand() && cmd.Name() != "completion" { // cobra writes the help for each shell
-			writeReference(page, sub, level+"#")
+			writeReference(m, page, sub, level+"#")
 		}
 	}
 }
@@ -183,7 +181,7 @@ func TestCommandsInDocs(t *testing.T) {
 	})
 }
 
-// The help must list each exit code of its command, and docs/cli.md the codes that all commands share.
+// The help must list each exit code of its command, and docs/reference/cli.md the codes that all commands share.
 func TestExitCodesInDocs(t *testing.T) {
 	code := regexp.MustCompile(`(?m)^(?:  |\| )([0-9]+)(?:  | \|)`)
 	codes := func(text string) (list []int) {

@@ -18,15 +18,19 @@ import (
 	"github.com/lockkeeper/lockkeeper/cmd/lockkeeper/internal/restclient"
 )
 
-// docs returns the texts of docs/*.md and README.md, by their paths from docs.
+// docs returns the texts of README.md and the pages for users, by their paths from docs.
 func docs(t *testing.T) map[string]string {
 	t.Helper()
 	texts := map[string]string{}
-	files, err := filepath.Glob(filepath.Join("..", "..", "docs", "*.md"))
-	if err != nil || len(files) == 0 {
-		t.Fatalf("docs: %q, %v", files, err)
+	files := []string{"../../docs/../README.md"}
+	for _, dir := range []string{".", "concepts", "programs", "cluster", "reference"} {
+		pages, err := filepath.Glob(filepath.Join("..", "..", "docs", dir, "*.md"))
+		if err != nil || len(pages) == 0 {
+			t.Fatalf("docs/%s: %q, %v", dir, pages, err)
+		}
+		files = append(files, pages...)
 	}
-	for _, file := range append(files, "../../docs/../README.md") {
+	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
@@ -128,10 +132,10 @@ func TestFlagsInRunbookExist(t *testing.T) {
 	const programs = "(systemctl|journalctl|buildah|docker|git|helm|kubectl|openssl|curl|zkCli) "
 	otherPrograms := regexp.MustCompile("`" + programs + "[^`]*`|(?m)^" + programs + `(.*\\\n)*.*`)
 	for _, name := range []string{
-		"runbook.md", "operations.md", "members.md", "backup.md", "capacity.md", "monitoring.md",
-		"security.md", "security-reference.md",
+		"runbook.md", "cluster/operations.md", "cluster/members.md", "cluster/backup.md", "cluster/capacity.md", "cluster/monitoring.md",
+		"cluster/security.md", "reference/security-reference.md",
 	} {
-		text := otherPrograms.ReplaceAllString(docs(t)[name], "")
+		text := otherPrograms.ReplaceAllString(readSource(t, sourceTree, "docs/"+name), "")
 		for _, flag := range flagsIn(text) {
 			if !flags[flag] {
 				t.Errorf("docs/%s has the flag --%s, which does not exist", name, flag)
@@ -186,12 +190,12 @@ func TestFlagsInMessagesExist(t *testing.T) {
 func TestExitCodesInTableOfErrors(t *testing.T) {
 	rows := 0
 	row := regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| (\\d{3}) \\| ([^|]*) \\|")
-	for _, m := range row.FindAllStringSubmatch(docs(t)["http-api-reference.md"], -1) {
+	for _, m := range row.FindAllStringSubmatch(docs(t)["reference/http-api-reference.md"], -1) {
 		rows++
 		status, _ := strconv.Atoi(m[2])
 		p := &restclient.ProblemError{Status: status, Code: m[1]}
 		if want := strconv.Itoa(p.ExitStatus()); m[3] != want {
-			t.Errorf("docs/http-api-reference.md: %s (status %d) has the exit code %s; want %s", m[1], status, m[3], want)
+			t.Errorf("docs/reference/http-api-reference.md: %s (status %d) has the exit code %s; want %s", m[1], status, m[3], want)
 		}
 	}
 	if rows < 50 {

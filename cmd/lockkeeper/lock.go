@@ -35,7 +35,7 @@ func newLock(a *app) *cobra.Command {
 			"If the lock is lost or cannot be renewed, COMMAND and all its descendants get SIGTERM, and then SIGKILL\n" +
 			"after --grace. This happens before another client can get the lock. There are exceptions, such as a forced\n" +
 			"release or a paused machine: two holders may then run simultaneously for a while.\n" +
-			"docs/run-under-a-lock-reference.md has the details and the limits.\n\n" + lockExitHelp,
+			"docs/reference/run-under-a-lock-reference.md has the details and the limits.\n\n" + lockExitHelp,
 		Example: "  lockkeeper lock nightly-report -- ./report.sh --all\n" +
 			"  lockkeeper lock deploy/web --try --reason 'release 42' -- make deploy\n" +
 			"  lockkeeper lock orders/42 --wait 30s -- sh -c 'flush && push \"$LOCKKEEPER_TOKEN\"'\n" +

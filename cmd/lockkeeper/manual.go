@@ -22,7 +22,7 @@ const manualExamples = `  lockkeeper manual tour                 # a page
   lockkeeper manual runbook --sections   # the names of its sections
   lockkeeper manual runbook#job_failed   # one section
   lockkeeper manual LockkeeperNoQuorum   # the steps for an alert or a notice
-  lockkeeper manual docs/backup.md       # a path from a message or a link`
+  lockkeeper manual docs/cluster/backup.md       # a path from a message or a link`
 
 func newManual(a *app) *cobra.Command {
 	var sections bool
@@ -91,7 +91,7 @@ func manualText(args []string, sections bool, columns int) (string, error) {
 	case section != nil:
 		text = section.Text
 	}
-	if page.Name == "cli-reference" && columns > 0 {
+	if page.Name == manual.Commands && columns > 0 {
 		text = wrapHelpBlocks(text, columns)
 	}
 	return wrapMarkdown(text, columns), nil

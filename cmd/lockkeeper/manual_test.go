@@ -89,7 +89,7 @@ const openAPIDir = "httpapi/openapi"
 // the page that is generated from it.
 func openAPITopics(text string) (topics []string) {
 	for _, m := range regexp.MustCompile(`\]\(([\w./-]+\.md)?(#[\w-]+)?\)`).FindAllStringSubmatch(text, -1) {
-		topics = append(topics, path.Join("docs", cmp.Or(m[1], "http-api-reference.md"))+m[2])
+		topics = append(topics, cmp.Or(m[1], "http-api-reference.md")+m[2])
 	}
 	return topics
 }
@@ -123,7 +123,7 @@ func TestManualHasTheTopicsThatTheProductNames(t *testing.T) {
 	}
 	root := newRoot(&app{})
 	for _, g := range guides {
-		topics[guideLink(g.page)] = "the help"
+		topics[g.page] = "the help"
 		if cmd, _, err := root.Find(g.commands[:1]); err != nil || !strings.HasSuffix(cmd.Long, readMore+g.page) {
 			t.Errorf("the help of %s does not name the page %s: %v", g.commands[0], g.page, err)
 		}
@@ -144,7 +144,7 @@ func TestManualHasEachPage(t *testing.T) {
 			t.Errorf("%s needs a pattern in manual.go, a title, and a name that no other page has", file)
 			continue
 		}
-		if !slices.Contains(ignore, "!"+file) && !slices.Contains(ignore, "!"+path.Dir(file)+"/*.md") {
+		if !slices.ContainsFunc(ignore, func(line string) bool { admits, _ := path.Match(line, "!"+file); return admits }) {
 			t.Errorf(".dockerignore does not admit %s", file)
 		}
 		for _, link := range relativeLinks(page.Text) {

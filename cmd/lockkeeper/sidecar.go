@@ -35,7 +35,7 @@ func newSidecar(a *app) *cobra.Command {
 			"or SIGTERM, the application may still be working. So each lock stays held for as long as the sidecar has\n" +
 			"confirmed to the application.\n\n" +
 			"The locks and elections in the --config file can have hooks: commands to run, or URLs to call, when a lock\n" +
-			"or leadership is gained or lost. docs/sidecar.md has the rules, and docs/sidecar-reference.md the details.\n\n" +
+			"or leadership is gained or lost. docs/programs/sidecar.md has the rules, and docs/reference/sidecar-reference.md the details.\n\n" +
 			"With a command after --, the sidecar runs in gate mode, as the entry point of a container. It runs the\n" +
 			"command while it holds the lock of --lock or leads the election of --elect, and terminates the command after\n" +
 			"a loss. With --again, it then waits for the lock or leadership again, and restarts the command. The exit\n" +

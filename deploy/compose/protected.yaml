@@ -3,7 +3,7 @@
 #
 #   docker compose -f deploy/compose/protected.yaml up
 #
-# REST listens on 127.0.0.1:7070, 7071 and 7072, and ZooKeeper on 2181, 2182 and 2183. docs/security.md describes
+# REST listens on 127.0.0.1:7070, 7071 and 7072, and ZooKeeper on 2181, 2182 and 2183. docs/cluster/security.md describes
 # how clients connect.
 name: lockkeeper-protected
 

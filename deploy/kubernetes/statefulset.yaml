@@ -7,7 +7,7 @@ metadata:
     app.kubernetes.io/instance: lockkeeper
 spec:
   serviceName: lockkeeper-members
-  # Must match --initial-cluster. To change both in a running cluster, follow docs/kubernetes-operations.md.
+  # Must match --initial-cluster. To change both in a running cluster, follow docs/cluster/kubernetes-operations.md.
   replicas: 3
   # Start all members at once: the first becomes ready only with the second.
   podManagementPolicy: Parallel

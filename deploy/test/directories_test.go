@@ -22,14 +22,14 @@ func findInPage(t *testing.T, page, pattern string) string {
 	return found[1]
 }
 
-// TestServiceWithAnotherDataDirectory follows "Another data directory" in docs/operations.md. A read-only mount does the
+// TestServiceWithAnotherDataDirectory follows "Another data directory" in docs/cluster/operations.md. A read-only mount does the
 // work of the unit's ProtectSystem=strict. The second start lacks that mount, as with ReadWritePaths.
 func TestServiceWithAnotherDataDirectory(t *testing.T) {
 	t.Parallel()
 	skiptest.RequirePrograms(t, "systemd-analyze")
 	m := newMachine(t)
-	dataDir := findInPage(t, "operations.md", "`data-dir: (/\\S+)`")
-	dropIn := findInPage(t, "operations.md", "(?s)```ini\n(.*?)```")
+	dataDir := findInPage(t, "cluster/operations.md", "`data-dir: (/\\S+)`")
+	dropIn := findInPage(t, "cluster/operations.md", "(?s)```ini\n(.*?)```")
 	for _, key := range []string{"RequiresMountsFor", "ReadWritePaths"} {
 		wantText(t, dropIn, "\n"+key+"="+dataDir+"\n")
 	}
@@ -45,7 +45,7 @@ func TestServiceWithAnotherDataDirectory(t *testing.T) {
 	}
 
 	// The machine has only /etc and /var of its own.
-	m.run(t, strings.ReplaceAll(findInPage(t, "operations.md", "```sh\n(install -d .*\n)```"), dataDir, "/var"+dataDir))
+	m.run(t, strings.ReplaceAll(findInPage(t, "cluster/operations.md", "```sh\n(install -d .*\n)```"), dataDir, "/var"+dataDir))
 	dataDir = "/var" + dataDir
 	writeFile(t, m.root+"/etc/lockkeeper/lockkeeper.yaml", "data-dir: "+dataDir+"\n")
 	serve := "lockkeeper serve --config /etc/lockkeeper/lockkeeper.yaml"
@@ -53,7 +53,7 @@ func TestServiceWithAnotherDataDirectory(t *testing.T) {
 	if err == nil {
 		t.Fatalf("the member succeeds in a read-only directory:\n%s", out)
 	}
-	message := findInPage(t, "operations.md", "elsewhere, the member exits with `(.*?)`")
+	message := findInPage(t, "cluster/operations.md", "elsewhere, the member exits with `(.*?)`")
 	wantText(t, string(out), message)
 	wantText(t, findInPage(t, "runbook.md", "(?m)^\\| `"+message+"` \\|(.*)"), "ReadWritePaths")
 
@@ -61,20 +61,20 @@ func TestServiceWithAnotherDataDirectory(t *testing.T) {
 	m.run(t, "lockkeeper lock orders --timeout 1m -- test -d "+dataDir+"/member")
 }
 
-// TestClientCanReadItsFilesAfterABoot installs a client's files as docs/security.md says, on a machine with the package.
+// TestClientCanReadItsFilesAfterABoot installs a client's files as docs/cluster/security.md says, on a machine with the package.
 func TestClientCanReadItsFilesAfterABoot(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	m.run(t, "echo app:x:1234:1234::/:/bin/sh >>/etc/passwd")
-	install := findInPage(t, "security.md", "```sh\n(install -d [^\n]*/etc/lockkeeper-client[^`]*)```")
+	install := findInPage(t, "cluster/security.md", "```sh\n(install -d [^\n]*/etc/lockkeeper-client[^`]*)```")
 	m.run(t, "umask 077; touch http-ca.crt billing.secret; "+install) // earlier steps of the page set this umask
 	runProgram(t, nil, "systemd-tmpfiles", "--root="+m.root, "--create", "lockkeeper.conf")
 
 	canRead := func(user, path string) bool {
 		return m.shell(t, "setpriv --clear-groups --reuid="+user+" --regid="+user+" cat "+path).Run() == nil
 	}
-	ca := findInPage(t, "security.md", `LOCKKEEPER_CA_FILE=(/etc/\S+)`)
-	secret := findInPage(t, "security.md", `LOCKKEEPER_SECRET_FILE=(/etc/\S+)`)
+	ca := findInPage(t, "cluster/security.md", `LOCKKEEPER_CA_FILE=(/etc/\S+)`)
+	secret := findInPage(t, "cluster/security.md", `LOCKKEEPER_SECRET_FILE=(/etc/\S+)`)
 	for _, tc := range []struct {
 		user, path string
 		want       bool

@@ -86,7 +86,7 @@ func TestMonitoringUsesExportedMetrics(t *testing.T) {
 			}
 		}
 	}
-	for _, doc := range []string{"runbook.md", "operations.md", "capacity.md", "monitoring.md"} {
+	for _, doc := range []string{"runbook.md", "cluster/operations.md", "cluster/capacity.md", "cluster/monitoring.md"} {
 		text, err := os.ReadFile(filepath.Join(repositoryRoot, "docs", doc))
 		if err != nil {
 			t.Fatal(err)

@@ -3,6 +3,7 @@
 package deploy
 
 import (
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,11 +11,11 @@ import (
 )
 
 // guide lists the pages in docs whose commands the tests follow.
-var guide = []string{"kubernetes.md", "kubernetes-operations.md"}
+var guide = []string{"cluster/kubernetes.md", "cluster/kubernetes-operations.md"}
 
 // A page has the blocks of the guide, and of each section of another page that the guide links to.
 type page struct {
-	blocks map[string][]string // by section, as in "backup.md#after-a-restore", or "#upgrade" for the guide itself
+	blocks map[string][]string // by section, as in "cluster/backup.md#after-a-restore", or "#upgrade" for the guide itself
 	unused map[string]string   // the section of each block that the test has not asked for
 }
 
@@ -35,7 +36,7 @@ func sections(t *testing.T, file string) map[string]string {
 func readPage(t *testing.T) *page {
 	t.Helper()
 	p := &page{blocks: map[string][]string{}, unused: map[string]string{}}
-	block, link := regexp.MustCompile("(?s)```\\w*\n(.*?)```"), regexp.MustCompile(`\]\(([\w/-]+\.md)#?([^)]*)\)`)
+	block, link := regexp.MustCompile("(?s)```\\w*\n(.*?)```"), regexp.MustCompile(`\]\(([\w/.-]+\.md)#?([^)]*)\)`)
 	add := func(section, text string) {
 		if text == "" {
 			t.Errorf("the Kubernetes guide links to %s; want a section of that page", section)
@@ -54,8 +55,8 @@ func readPage(t *testing.T) *page {
 	for anchor, text := range texts {
 		add("#"+anchor, text)
 		for _, found := range link.FindAllStringSubmatch(text, -1) {
-			if !slices.Contains(guide, found[1]) {
-				add(found[1]+"#"+found[2], sections(t, found[1])[found[2]])
+			if file := path.Join("cluster", found[1]); !slices.Contains(guide, file) {
+				add(file+"#"+found[2], sections(t, file)[found[2]])
 			}
 		}
 	}

@@ -189,7 +189,7 @@ func testPodsWithoutAccounts(t *testing.T) {
 	term.run(t, page.block(t, noAccountsSection, 1)+acquireAt(2))
 }
 
-// testPodsOfThePage follows "Install" in docs/kubernetes.md, changes to an image without a shell, and deletes all volumes.
+// testPodsOfThePage follows "Install" in docs/cluster/kubernetes.md, changes to an image without a shell, and deletes all volumes.
 func testPodsOfThePage(t *testing.T) {
 	w, term, page, dir := newWorkload(t, "billing", "locks"), nodeTerminal(t), readPage(t), t.TempDir()
 	for _, step := range []string{certificatesStep, membersStep, accountStep, lockStep, sidecarStep} {

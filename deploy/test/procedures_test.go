@@ -36,7 +36,7 @@ const (
 	noShellSection    = "#an-image-without-a-shell"
 	saveMembersStep   = "#1-save-the-remaining-members"
 	restoreStep       = "#2-restore-one-file"
-	jwtSection        = "security.md#jwts-and-kubernetes-service-accounts"
+	jwtSection        = "cluster/security.md#jwts-and-kubernetes-service-accounts"
 	renewal           = "#renew-the-certificates"
 	growth            = "#add-members"
 	removal           = "#remove-members"
@@ -262,7 +262,7 @@ func (r *reader) testEndpoints(t *testing.T) {
 				r.handshake(t, i, host, port)
 			}
 		}
-		wantText(t, sections(t, "kubernetes.md")["connect-clients"], "`"+strings.Join(list, ",")+"`")
+		wantText(t, sections(t, "cluster/kubernetes.md")["connect-clients"], "`"+strings.Join(list, ",")+"`")
 		wantText(t, notes, strings.Join(list, ","))
 	}
 	for _, host := range []string{"lockkeeper", "lockkeeper.locks", "lockkeeper.locks.svc", "lockkeeper.locks.svc.cluster.local"} {

@@ -107,12 +107,12 @@ func TestStatusSucceedsWhenTheServiceHasStarted(t *testing.T) {
 	m.run(t, "lockkeeper status")
 }
 
-// TestServiceOfAProtectedFounder follows "A new cluster" in docs/security.md on the first machine. The start must end
+// TestServiceOfAProtectedFounder follows "A new cluster" in docs/cluster/security.md on the first machine. The start must end
 // although the others are missing, and status must lead to the member, which does not listen at the default address.
 func TestServiceOfAProtectedFounder(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	page := strings.ReplaceAll(readText(t, repositoryRoot, "docs/security.md"), "192.0.2.", "127.0.2.")
+	page := strings.ReplaceAll(readText(t, repositoryRoot, "docs/cluster/security.md"), "192.0.2.", "127.0.2.")
 	blocks := regexp.MustCompile("(?s)```(sh|yaml)\n(.*?)```").FindAllStringSubmatch(page, -1)
 	for _, block := range blocks {
 		if block[1] == "yaml" {

@@ -19,9 +19,9 @@ import (
 	"github.com/lockkeeper/lockkeeper/test/kit/relaytest"
 )
 
-// manualCode returns the first code block in a language from a section of docs/java.md.
+// manualCode returns the first code block in a language from a section of docs/programs/java.md.
 func manualCode(heading, language string) (string, error) {
-	page, err := os.ReadFile("../../docs/java.md")
+	page, err := os.ReadFile("../../docs/programs/java.md")
 	if err != nil {
 		return "", err
 	}
@@ -29,7 +29,7 @@ func manualCode(heading, language string) (string, error) {
 	section, _, _ = strings.Cut(section, "\n## ")
 	_, block, found := strings.Cut(section, "```"+language+"\n")
 	if !found {
-		return "", fmt.Errorf("the section %q of docs/java.md has no %s code", heading, language)
+		return "", fmt.Errorf("the section %q of docs/programs/java.md has no %s code", heading, language)
 	}
 	code, _, _ := strings.Cut(block, "```")
 	return code, nil

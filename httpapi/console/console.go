@@ -2,7 +2,7 @@
 // the REST API. Browsers run the files as they are, so there is no build step.
 //
 // "make console-deps" fetches the libraries again. In the directory test, "go test -run TestScreenshots -update" retakes
-// the pictures of docs/console.md; it needs Chromium, Curator and user namespaces.
+// the pictures of docs/cluster/console.md; it needs Chromium, Curator and user namespaces.
 //
 // Programs may not import this package, because its exported names change freely.
 package console

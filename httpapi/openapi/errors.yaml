@@ -12,7 +12,7 @@ x-errors:
       a page of another site sent the request, or a browser used a DNS name that `--browser-hosts` does not allow.
       Deno's `fetch` and native macOS and iOS apps count as browsers
     remedy: >-
-      A [proxy](proxy.md) must keep the header `Host` with its port. Use an IP address or TLS, or add the member's DNS
+      A [proxy](../cluster/proxy.md) must keep the header `Host` with its port. Use an IP address or TLS, or add the member's DNS
       name to `--browser-hosts`
   unauthenticated:
     status: 401
@@ -74,8 +74,8 @@ x-errors:
   deadlock:
     status: 409
     exit: 7
-    meaning: "the wait would close the [`cycle`](deadlocks.md#detection)"
-    remedy: "[Take locks in one order](runbook.md#programs-wait-for-each-other)"
+    meaning: "the wait would close the [`cycle`](../programs/deadlocks.md#detection)"
+    remedy: "[Take locks in one order](../runbook.md#programs-wait-for-each-other)"
   session_moved:
     status: 409
     exit: 1
@@ -90,7 +90,7 @@ x-errors:
     status: 409
     exit: 1
     meaning: "`token` does not hold the lock; `holder` is the current holder, if there is one"
-    remedy: "Stop working. Do not retry the [guarded write](fencing.md#guarded-writes) without its token"
+    remedy: "Stop working. Do not retry the [guarded write](../programs/fencing.md#guarded-writes) without its token"
   not_a_value:
     status: 409
     exit: 1
@@ -110,7 +110,7 @@ x-errors:
     status: 409
     exit: 8
     meaning: "too few of the remaining `voters` respond; see `need`, `answering`, `silent`"
-    remedy: "Start the unreachable voters, or add a member. [Avoid `--force`](runbook.md#first)"
+    remedy: "Start the unreachable voters, or add a member. [Avoid `--force`](../runbook.md#first)"
   member_exists:
     status: 409
     exit: 1
@@ -158,7 +158,7 @@ x-errors:
     status: 409
     exit: 1
     meaning: "the semaphore has a different `limit`"
-    remedy: "Omit `limit`, or [change it](concepts.md#change-a-semaphores-limit)"
+    remedy: "Omit `limit`, or [change it](../concepts/concepts.md#change-a-semaphores-limit)"
   too_many_permits:
     status: 409
     exit: 1
@@ -168,7 +168,7 @@ x-errors:
     status: 409
     exit: 1
     meaning: >-
-      the request with this `request_id` [is over](retries.md#why-attempts-have-numbers), or has lost one of several
+      the request with this `request_id` [is over](../programs/retries.md#why-attempts-have-numbers), or has lost one of several
       locks
     remedy: "Release by that id, and acquire with a new one"
   too_many_entries:
@@ -180,7 +180,7 @@ x-errors:
     status: 410
     exit: 3
     meaning: "the session and its locks are gone; `cause`: `expired`, `closed` or `unknown`"
-    remedy: "Open a new session. [Was the client paused?](runbook.md#a-holder-is-paused-past-its-ttl)"
+    remedy: "Open a new session. [Was the client paused?](../runbook.md#a-holder-is-paused-past-its-ttl)"
   hold_lost:
     status: 410
     exit: 3
@@ -210,12 +210,12 @@ x-errors:
     status: 423
     exit: 4
     meaning: "too few permits are free: `in_use`, `limit`, `waiting`"
-    remedy: "Wait, unless [a holder is dead](runbook.md#a-holder-dies)"
+    remedy: "Wait, unless [a holder is dead](../runbook.md#a-holder-dies)"
   lock_held:
     status: 423
     exit: 4
     meaning: "others have the lock: `holder`, `position`, `ahead`, `expected_wait`"
-    remedy: "Wait, unless [the holder is dead](runbook.md#a-holder-dies)"
+    remedy: "Wait, unless [the holder is dead](../runbook.md#a-holder-dies)"
   barrier_closed:
     status: 423
     exit: 4
@@ -230,12 +230,12 @@ x-errors:
     status: 426
     exit: 1
     meaning: "the path needs a [WebSocket](stream.md)"
-    remedy: "A [proxy](proxy.md) drops the `Upgrade` header: configure it to allow WebSockets"
+    remedy: "A [proxy](../cluster/proxy.md) drops the `Upgrade` header: configure it to allow WebSockets"
   too_many_waiters:
     status: 429
     exit: 1
     meaning: "the queue has reached `--max-waiters` or `max_queue`"
-    remedy: "[Is the holder dead?](runbook.md#a-holder-dies) Otherwise raise the limit"
+    remedy: "[Is the holder dead?](../runbook.md#a-holder-dies) Otherwise raise the limit"
   too_many_sessions:
     status: 429
     exit: 1
@@ -249,8 +249,8 @@ x-errors:
   too_many_requests:
     status: 429
     exit: 1
-    meaning: "[too many requests were in progress](capacity.md#overload) for a whole second; the request had no effect. Keepalives never get this error"
-    remedy: "[Is the disk slow?](runbook.md#the-disk-is-slow)"
+    meaning: "[too many requests were in progress](../cluster/capacity.md#overload) for a whole second; the request had no effect. Keepalives never get this error"
+    remedy: "[Is the disk slow?](../runbook.md#the-disk-is-slow)"
   too_many_waits:
     status: 429
     exit: 1
@@ -276,10 +276,10 @@ x-errors:
     exit: 5
     meaning: >-
       no quorum or leader in time, the member has not reached `min_revision`, or a JWT needs a key that its
-      [issuer](security.md#jwts-and-kubernetes-service-accounts) does not provide; the request had no effect
+      [issuer](../cluster/security.md#jwts-and-kubernetes-service-accounts) does not provide; the request had no effect
     remedy: >-
-      If the error persists, check [the quorum](runbook.md#the-quorum-is-lost) and
-      [the member](runbook.md#lockkeepermemberstalled). Meanwhile, a read with `consistency=local` shows the last known
+      If the error persists, check [the quorum](../runbook.md#the-quorum-is-lost) and
+      [the member](../runbook.md#lockkeepermemberstalled). Meanwhile, a read with `consistency=local` shows the last known
       state. Check that `min_revision` is from this cluster. For a JWT, run `lockkeeper doctor`
   shutting_down:
     status: 503
@@ -290,14 +290,14 @@ x-errors:
     status: 503
     exit: 5
     meaning: "above `--max-conns` or the limit of open files"
-    remedy: "[Reuse connections](runbook.md#lockkeeperconnectionsrefused), or raise the limit"
+    remedy: "[Reuse connections](../runbook.md#lockkeeperconnectionsrefused), or raise the limit"
   storage_full:
     status: 507
     exit: 1
     meaning: >-
-      the [storage](capacity.md#storage-limits) is full, and `detail` names the limit; deletes, releases, closes and
+      the [storage](../cluster/capacity.md#storage-limits) is full, and `detail` names the limit; deletes, releases, closes and
       keepalives still work
-    remedy: "[Free up space](runbook.md#the-disk-runs-full)"
+    remedy: "[Free up space](../runbook.md#the-disk-runs-full)"
   quota_exceeded:
     status: 507
     exit: 1

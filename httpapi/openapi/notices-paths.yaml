@@ -8,7 +8,7 @@
         Notices that have ended stay in the list for ten minutes. An account sees a notice about locks only if it may
         read every lock that the notice names. It sees a notice about another account only if it may read all names.
         The texts include a client's host or address only for the role `operator`.
-        [Monitoring](monitoring.md#notices) explains each kind.
+        [Monitoring](../cluster/monitoring.md#notices) explains each kind.
       responses:
         "200": {$ref: "#/components/responses/Notices"}
         "400": {$ref: "#/components/responses/BadRequest"}

@@ -54,7 +54,7 @@
       description: |
         The removal is permanent, and the member's data directory is no longer usable. If the member is the leader,
         leadership moves first. The request is rejected if too few of the other voters respond to form a quorum. `force`
-        skips the [quorum check](members.md#the-quorum-check).
+        skips the [quorum check](../cluster/members.md#the-quorum-check).
       parameters:
         - {name: force, in: query, description: "Continue even if the quorum would be lost.", schema: {type: boolean}}
       requestBody:
@@ -87,7 +87,7 @@
       summary: Make a learner a voter
       description: |
         A member that was started with --join becomes a voter automatically. `force` skips the
-        [quorum check](members.md#the-quorum-check).
+        [quorum check](../cluster/members.md#the-quorum-check).
       parameters:
         - {name: force, in: query, description: "Continue even if the quorum would be lost.", schema: {type: boolean}}
       requestBody:
@@ -142,7 +142,7 @@
         `lockkeeper snapshot restore`. After a restore with etcd's own tools, the cluster would issue the same tokens
         again.
 
-        The member first catches up, and [compares its data with the other members'](backup.md#save-a-snapshot), which
+        The member first catches up, and [compares its data with the other members'](../cluster/backup.md#save-a-snapshot), which
         takes longer for a larger database. With `consistency=local`, the request is like `snapshot save --local`: it needs no
         quorum, but the data may be stale or corrupt.
       parameters:
@@ -166,7 +166,7 @@
         Rewrites the database without its unused space. This member applies no changes during the rewrite. A leader
         first transfers leadership to another voter. If there is no other voter, the whole cluster is blocked. Run it on
         one member at a time, and wait until the previous member's `/readyz` returns 200. See
-        [Defragmenting](capacity.md#defragmenting).
+        [Defragmenting](../cluster/capacity.md#defragmenting).
       responses:
         "200": {$ref: "#/components/responses/Defragmented"}
         "400": {$ref: "#/components/responses/BadRequest"}

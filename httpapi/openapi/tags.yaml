@@ -1,7 +1,7 @@
 tags:
   - name: sessions
     description: |
-      A [session](http-api.md#sessions) holds locks until it is closed or expires.
+      A [session](../programs/http-api.md#sessions) holds locks until it is closed or expires.
 
       ### Is the client alive?
 
@@ -10,7 +10,7 @@ tags:
 
       ### One-shot sessions
 
-      An acquire without `session` opens a [one-shot session](http-api.md#one-shot-sessions), and its response has the
+      An acquire without `session` opens a [one-shot session](../programs/http-api.md#one-shot-sessions), and its response has the
       field `one_shot`. You can acquire more locks in that session, and release them in any order. A release ends only
       the hold that it names, also if one request has [acquired several locks](#acquire-several-locks).
 
@@ -26,21 +26,21 @@ tags:
 
       A reservation expires like any other hold. The label changes only how the hold is reported:
 
-      - Members do not raise the [notices](monitoring.md#notices) (warnings for operators) `keepalive_late`, `hold_long`
+      - Members do not raise the [notices](../cluster/monitoring.md#notices) (warnings for operators) `keepalive_late`, `hold_long`
         and `wait_long` because of this hold.
       - `GET /v1/locks/{name}` shows when the TTL ends, in `holder.reserved_until`.
 
       Release a reservation when the work is done, or [force its release](#forced-release), instead of waiting for it to
       expire. A forgotten reservation can expire much later than its TTL suggests, because
-      [a failover of the cluster extends all sessions](concepts.md#choose-a-ttl). Your work must still finish within the
+      [a failover of the cluster extends all sessions](../concepts/concepts.md#choose-a-ttl). Your work must still finish within the
       TTL.
   - name: locks
     description: |
-      Follow [the recipe](http-api.md#recipe-work-under-a-lock).
+      Follow [the recipe](../programs/http-api.md#recipe-work-under-a-lock).
 
       ### Read and write
 
-      Readers share the lock, and wait in [one queue](guarantees.md#locks-and-semaphores) with writers.
+      Readers share the lock, and wait in [one queue](../concepts/guarantees.md#locks-and-semaphores) with writers.
 
       ### Lock-delay
 
@@ -67,10 +67,10 @@ tags:
       [belongs to a client library, a sidecar or another account](security-reference.md#other-clients-holds). It
       succeeds, but for another account's hold only if you have the role `operator`.
 
-      The former holder [may still be working](guarantees.md#what-is-not-promised) after a forced release. A REST client
+      The former holder [may still be working](../concepts/guarantees.md#what-is-not-promised) after a forced release. A REST client
       learns of the loss, and your `reason`, from its next `keepalive` of the lock. The clients for Go, Python and
       TypeScript are notified immediately, over their [stream](stream.md). The member records the release in its
-      [audit log](monitoring.md#audit-log).
+      [audit log](../cluster/monitoring.md#audit-log).
 
       ### Lists and search
 
@@ -95,9 +95,9 @@ tags:
 
       ### One name for several things
 
-      Locks, elections, semaphores, barriers and data are all [stored in one tree](concepts.md#how-a-lock-is-stored). As in
+      Locks, elections, semaphores, barriers and data are all [stored in one tree](../concepts/concepts.md#how-a-lock-is-stored). As in
       ZooKeeper, the tree's nodes are called *znodes*. The name `deploy` is the znode `/deploy`, which
-      [ZooKeeper clients](zookeeper-compatibility.md) can lock, too. So two things with the same name can affect each
+      [ZooKeeper clients](../programs/zookeeper-compatibility.md) can lock, too. So two things with the same name can affect each
       other:
 
       - The locks `deploy` and `deploy/eu` are independent.
@@ -119,11 +119,11 @@ tags:
       hexadecimal digits, then `__lock__` or `__rlock__`, then ten or more digits. Members refuse to create a barrier or
       data whose last segment has that form, because the new znode would count as a waiter for the parent lock. Other
       nested names are allowed: `chain/block-0000123456` does not affect the lock `chain`,
-      [except with some ZooKeeper client libraries](zookeeper-compatibility.md#nested-names).
+      [except with some ZooKeeper client libraries](../programs/zookeeper-compatibility.md#nested-names).
   - name: semaphores
     description: |
       A semaphore has `limit` permits. The first acquire with a `limit` sets that number. Later acquires must have the
-      same limit or none, until you [change it](concepts.md#change-a-semaphores-limit).
+      same limit or none, until you [change it](../concepts/concepts.md#change-a-semaphores-limit).
 
       **A waiter gets a new `token` when its permits are granted.** So release with the ticket or the `request_id`,
       which always work. `release` and `keepalive` usually still accept the waiter's old token. In two cases they return
@@ -136,9 +136,9 @@ tags:
       If a ZooKeeper client deletes one permit's znode, the whole hold ends.
   - name: elections
     description: |
-      An [election](elections.md) is a lock whose candidates have a `value` (up to 8 KiB) and a `priority`. It has no
+      An [election](../programs/elections.md) is a lock whose candidates have a `value` (up to 8 KiB) and a `priority`. It has no
       `mode` or `reentrant`. `compat` can also be `"latch"`, which cannot be combined with a
-      [`lock_delay`](elections.md#time-to-stop).
+      [`lock_delay`](../programs/elections.md#time-to-stop).
   - name: barriers
     description: |
       Clients wait at a closed barrier until any client opens it. It stays closed even if the client that closed it is
@@ -159,7 +159,7 @@ tags:
     description: |
       A name can store a value: the bytes of its znode.
 
-      - **Conditions.** With `lock` and `if_token`, a [write is guarded](fencing.md#guarded-writes). With `version`, the data
+      - **Conditions.** With `lock` and `if_token`, a [write is guarded](../programs/fencing.md#guarded-writes). With `version`, the data
         must have that version. With `version=none`, `PUT` only creates the value. A held lock does not stop other
         clients from overwriting data of the same name.
       - **A version has 32 bits,** as in ZooKeeper. It counts the writes since the value was created, and ends at
@@ -186,9 +186,9 @@ tags:
       znodes at most for one page, so a page can be short or empty. Continue as long as the response has `next`.
   - name: fences
     description: |
-      A [fence](fencing.md) can have any name.
+      A [fence](../programs/fencing.md) can have any name.
 
-      A fence takes [storage](capacity.md#storage-limits) until it is deleted. **A deleted fence accepts any token
+      A fence takes [storage](../cluster/capacity.md#storage-limits) until it is deleted. **A deleted fence accepts any token
       again,** so delete it only if no program still writes to its resource.
   - name: events
     description: |
@@ -199,7 +199,7 @@ tags:
       - `lost`: `cause` is `expired`, `deleted` or `forced` (with its `reason`).
       - `waiting`: a client joined the queue behind others.
       - `left`: a client left the queue without the lock.
-      - `deadlock`: the [cycle](deadlocks.md) in `reason` was `refused` or `reported` (`cause`). Only the member that
+      - `deadlock`: the [cycle](../programs/deadlocks.md) in `reason` was `refused` or `reported` (`cause`). Only the member that
         found it sends this event.
       - `gap`: the member no longer has the events you missed: read the locks again.
       - `position`: nothing has changed. This event has no data, and only gives you an id with which to resume.
@@ -208,10 +208,10 @@ tags:
       Lockkeeper's clients use the stream instead of the other routes.
   - name: operation
     description: |
-      These routes check and change the members. [Operations](operations.md) describes the tasks.
+      These routes check and change the members. [Operations](../cluster/operations.md) describes the tasks.
   - name: accounts
     description: |
-      A member with [authentication](security.md) requires an account, except at `/healthz`, `/readyz`, `/openapi.yaml`
+      A member with [authentication](../cluster/security.md) requires an account, except at `/healthz`, `/readyz`, `/openapi.yaml`
       and `/v1/login`. Authenticate with a certificate, or send a secret or JWT as `Authorization: Bearer …`.
 
       The routes of `/v1/accounts` need the [role](security-reference.md#roles) `admin`. Members that require no account

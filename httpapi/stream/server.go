@@ -1,6 +1,6 @@
 // Package stream serves the stream API, GET /v1/stream: one WebSocket connection for each client. It
 // carries many concurrent requests, whose answers come in any order, and reports lost sessions and holds
-// immediately. Package wire defines the messages, and docs/stream.md describes the protocol.
+// immediately. Package wire defines the messages, and docs/reference/stream.md describes the protocol.
 //
 // Programs may not import this package, because its exported names change freely.
 //

@@ -20,9 +20,9 @@ var acquire = wire.Frame{
 	RequestID: "6fd0b9a4-6d2f-4c11-9c2d-1f0e6a9c3b77",
 }
 
-// The bytes in docs/stream.md decode to the described frames, which encode to the same bytes.
+// The bytes in docs/reference/stream.md decode to the described frames, which encode to the same bytes.
 func TestExamplesInTheDocsMatchTheEncoding(t *testing.T) {
-	text, err := os.ReadFile("../../docs/stream.md")
+	text, err := os.ReadFile("../../docs/reference/stream.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,6 @@
 package wire
 
-// The codes of Error frames. docs/http-api-reference.md describes them, except the last group, which only streams have. The
+// The codes of Error frames. docs/reference/http-api-reference.md describes them, except the last group, which only streams have. The
 // meaning of a code never changes. New versions add codes. If a request fails with an unknown code and RetryMS is
 // above 0, the same request may succeed after that time.
 const (

@@ -1,5 +1,5 @@
 // Package wire defines the messages of the stream API, GET /v1/stream, and encodes and decodes them. The
-// encoding is that of protocol buffers, with the definitions in stream.proto; docs/stream.md describes how
+// encoding is that of protocol buffers, with the definitions in stream.proto; docs/reference/stream.md describes how
 // clients use them. The server and the Go client share this package, which uses only the standard library.
 //
 // Each WebSocket message is a batch of frames. A frame is a request of the client, the answer of the member (the

@@ -59,7 +59,7 @@ type Frame struct {
 	PermitLimit     int64  // the semaphore's number of permits; 0 in ACQUIRE_PERMITS: the current one
 	InUse           int64  // permits that are held
 	Waiters         int64  // number of waiters, including those that did not fit
-	Code            string // see docs/stream.md
+	Code            string // see docs/reference/stream.md
 	Message         string
 	Field           string // bad_request: the wrong field; too_many_waits: "max-stream-waiting" if that is the limit
 	Fix             string // bad_request, not_permitted: what to do instead

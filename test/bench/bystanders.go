@@ -167,7 +167,7 @@ func holdOverStream(ctx context.Context, at endpoint, name string) (*bystander, 
 	return &bystander{newMutex: func(name string) mutex { return newSDKMutex(c.Mutex(name)) }, loss: hold.Err}, nil
 }
 
-// holdOverREST takes a lock as docs/http-api.md describes: it sends a keepalive every third of the TTL, on a connection
+// holdOverREST takes a lock as docs/programs/http-api.md describes: it sends a keepalive every third of the TTL, on a connection
 // of its own. The lock is lost when a TTL has passed since the last successful keepalive was sent.
 func holdOverREST(ctx context.Context, at endpoint, name string) (*bystander, error) {
 	keepalives, cycles := newRESTConn(at.HTTP), newRESTConn(at.HTTP)

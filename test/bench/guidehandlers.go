@@ -41,7 +41,7 @@ var handlerBlock = regexp.MustCompile("(?s)\n## In a request handler\n.*?```\\w+
 
 // install writes the program to dir, builds it, and returns its command line.
 func (h *guideHandler) install(ctx context.Context, root, dir string) ([]string, error) {
-	guide, err := os.ReadFile(filepath.Join(root, "docs", h.guide))
+	guide, err := os.ReadFile(filepath.Join(root, "docs", "programs", h.guide))
 	if err != nil {
 		return nil, err
 	}

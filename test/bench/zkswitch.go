@@ -24,7 +24,7 @@ type switchRun struct {
 	lost                     int           // holders
 }
 
-// zkSwitch replaces three servers of Apache ZooKeeper by three members, as docs/migration.md describes.
+// zkSwitch replaces three servers of Apache ZooKeeper by three members, as docs/cluster/migration.md describes.
 func (b *bench) zkSwitch(ctx context.Context) error {
 	if err := b.buildBinary(ctx); err != nil {
 		return err

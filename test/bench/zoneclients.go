@@ -132,10 +132,10 @@ func (h *eagerHosts) Next() (address string, pause bool) {
 	return address, h.attempts > 1 && sleep(h.ctx, zkRedial) != nil
 }
 
-// clockDrift is the factor by which docs/http-api.md shortens a client's safe time.
+// clockDrift is the factor by which docs/programs/http-api.md shortens a client's safe time.
 const clockDrift = 0.999
 
-// A waitingRESTMutex waits for a lock with a one-shot session, by the rules of docs/http-api.md.
+// A waitingRESTMutex waits for a lock with a one-shot session, by the rules of docs/programs/http-api.md.
 type waitingRESTMutex struct {
 	conn    *restConn
 	path    string

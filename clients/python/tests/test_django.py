@@ -1,4 +1,4 @@
-"""The Django view of docs/python.md, with ATOMIC_REQUESTS and PostgreSQL."""
+"""The Django view of docs/programs/python.md, with ATOMIC_REQUESTS and PostgreSQL."""
 
 import os
 import re
@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from support import ROOT, eventually, run, run_python
 
-VIEW = re.search(r"### Django\n.*?```python\n(.*?)```", (ROOT / "docs/python.md").read_text(), re.DOTALL)[1]
+VIEW = re.search(r"### Django\n.*?```python\n(.*?)```", (ROOT / "docs/programs/python.md").read_text(), re.DOTALL)[1]
 
 # Two requests add an item each. The second runs at the worst moment: right after the first one's release.
 SITE = """
@@ -122,7 +122,7 @@ def test_the_view_fails_without_its_decorator(postgres):
 
 
 def test_the_decorators_in_the_order_of_the_guide_lose_no_update(postgres):
-    sentence = re.search(r"With the decorator, the order.*", (ROOT / "docs/python.md").read_text())[0]
+    sentence = re.search(r"With the decorator, the order.*", (ROOT / "docs/programs/python.md").read_text())[0]
     decorators = "\n".join(re.findall(r"`(@.*?)`", sentence)).replace("...", '"orders/42"')
     view = re.sub(r"with client.*", "if hold := client.current_hold():", VIEW)
     assert run_python(SITE, postgres, view.replace("@transaction.non_atomic_requests", decorators)) == [

@@ -1,4 +1,4 @@
-"""lockkeeper.testing and the pytest plugin, with the code of docs/testing.md."""
+"""lockkeeper.testing and the pytest plugin, with the code of docs/programs/testing.md."""
 
 import os
 import re
@@ -15,7 +15,7 @@ from support import PATIENCE, PROJECT, ROOT, eventually, run
 import lockkeeper
 from lockkeeper.testing import Member
 
-MANUAL = (ROOT / "docs/testing.md").read_text()
+MANUAL = (ROOT / "docs/programs/testing.md").read_text()
 
 
 @pytest.fixture(autouse=True)

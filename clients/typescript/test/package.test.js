@@ -54,7 +54,7 @@ test("require and import return the same classes, and bundlers get all of them",
   assert.deepEqual({ ...bundled }, { ...client.default });
 });
 
-const manual = readFileSync(join(packageDir, "../../docs/testing.md"), "utf8");
+const manual = readFileSync(join(packageDir, "../../docs/programs/testing.md"), "utf8");
 const blocks = Object.fromEntries([...manual.matchAll(/```js\n\/\/ (\S+)\n(.*?)```/gs)].map(([, ...block]) => block));
 write("orders.js", blocks["orders.js"]);
 

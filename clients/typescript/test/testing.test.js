@@ -1,4 +1,4 @@
-// package.test.js runs the tests of docs/testing.md.
+// package.test.js runs the tests of docs/programs/testing.md.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -50,7 +50,7 @@ test("the tables agree with stream.proto", () => {
   }
 });
 
-test("the codec agrees with the example in docs/stream.md", () => {
+test("the codec agrees with the example in docs/reference/stream.md", () => {
   const requests = Buffer.concat([
     encode({ kind: Kind.HELLO, id: 1, client: "demo/1.0" }),
     encode({ kind: Kind.OPEN, id: 2, ttlMs: 30_000 }),

@@ -8,7 +8,7 @@ the protection. "helm template" sees no cluster, and checks only the values.
 {{- end }}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $lost := "To keep the values of the last upgrade, add --reset-then-reuse-values or your file of values" }}
-{{- $keepClients := "So that clients without accounts keep their locks, add --set security.insecureNoAccounts=true together with the new image tag. Backups must then run in a member's pod. To turn on accounts afterwards, follow docs/security.md#protect-a-running-cluster" }}
+{{- $keepClients := "So that clients without accounts keep their locks, add --set security.insecureNoAccounts=true together with the new image tag. Backups must then run in a member's pod. To turn on accounts afterwards, follow docs/cluster/security.md#protect-a-running-cluster" }}
 {{- $extra := list .Values.extraArgs .Values.extraEnv | toJson }}
 {{- $requireAccount := `"--require-account|"LOCKKEEPER_REQUIRE_ACCOUNT"` }}
 {{- $accounts := or (.Values.security).enabled (regexMatch $requireAccount $extra) }}
@@ -50,15 +50,15 @@ the protection. "helm template" sees no cluster, and checks only the values.
 {{- end }}
 {{- if ne $members $wanted }}
   {{- if ne $members (int (.Values.previous).members) }}
-    {{- fail (printf "members is %d, but the running cluster has %d. %s. To change the number, follow docs/kubernetes-operations.md and add --set previous.members=%d" $wanted $members $lost $members) }}
+    {{- fail (printf "members is %d, but the running cluster has %d. %s. To change the number, follow docs/cluster/kubernetes-operations.md and add --set previous.members=%d" $wanted $members $lost $members) }}
   {{- end }}
   {{- /* A new member joins only if more than half of its --initial-cluster are members. */}}
   {{- if ge $wanted (mul 2 $members) }}
-    {{- fail (printf "members cannot grow from %d to %d in one step. Grow from 3 to 5 to 7; to grow from 1, restore a snapshot as in docs/kubernetes-operations.md#restore-a-snapshot" $members $wanted) }}
+    {{- fail (printf "members cannot grow from %d to %d in one step. Grow from 3 to 5 to 7; to grow from 1, restore a snapshot as in docs/cluster/kubernetes-operations.md#restore-a-snapshot" $members $wanted) }}
   {{- end }}
 {{- end }}
 {{- if ne $restore (eq (.Values.restore).enabled true) }}
-  {{- fail "restore.enabled can change only while no member's pod exists; follow docs/kubernetes-operations.md#restore-a-snapshot" }}
+  {{- fail "restore.enabled can change only while no member's pod exists; follow docs/cluster/kubernetes-operations.md#restore-a-snapshot" }}
 {{- end }}
 
 {{- $down := list }}{{ $anyReady := false }}
@@ -90,7 +90,7 @@ the protection. "helm template" sees no cluster, and checks only the values.
 {{- $hadAccounts := or $security (regexMatch $requireAccount (toJson $template.spec.containers)) }}
 {{- if and $anyReady $accounts (not $hadAccounts) (not (regexMatch `"--anonymous|"LOCKKEEPER_ANONYMOUS"` $extra)) }}
   {{- if regexMatch `"--insecure-no-accounts"` (toJson $template.spec.containers) }}
-    {{- $keepClients = "Follow docs/security.md#protect-a-running-cluster, which first passes --anonymous=user in extraArgs" }}
+    {{- $keepClients = "Follow docs/cluster/security.md#protect-a-running-cluster, which first passes --anonymous=user in extraArgs" }}
   {{- end }}
   {{- fail (printf "the running cluster has no accounts, and turning them on at once would lock out its clients. %s" $keepClients) }}
 {{- end }}
@@ -102,11 +102,11 @@ the protection. "helm template" sees no cluster, and checks only the values.
 
 {{- /* Members need accounts or --insecure-no-accounts, and do not start with both. */}}
 {{- if and $accounts (.Values.security).insecureNoAccounts }}
-  {{- fail "security.insecureNoAccounts contradicts security.enabled and require-account. Add --set security.insecureNoAccounts=false. If clients have no account yet, first read docs/security.md#protect-a-running-cluster" }}
+  {{- fail "security.insecureNoAccounts contradicts security.enabled and require-account. Add --set security.insecureNoAccounts=false. If clients have no account yet, first read docs/cluster/security.md#protect-a-running-cluster" }}
 {{- end }}
 {{- if not (or $accounts (.Values.security).insecureNoAccounts) }}
   {{- if .Release.IsUpgrade }}
     {{- fail (printf "the members need accounts or security.insecureNoAccounts. %s" $keepClients) }}
   {{- end }}
-  {{- fail "choose who may use the members. For TLS and accounts, follow docs/kubernetes.md#install, which sets security.enabled=true. If each client that reaches a member may take and release every lock, add --set security.insecureNoAccounts=true" }}
+  {{- fail "choose who may use the members. For TLS and accounts, follow docs/cluster/kubernetes.md#install, which sets security.enabled=true. If each client that reaches a member may take and release every lock, add --set security.insecureNoAccounts=true" }}
 {{- end }}

@@ -1,4 +1,4 @@
-// Command orders is the application of "make pods". It works under the lock orders/42, as the recipe of docs/sidecar.md does.
+// Command orders is the application of "make pods". It works under the lock orders/42, as the recipe of docs/programs/sidecar.md does.
 // If its pod has given it a token, it stands for an unchanged program, which only the sidecar's signal stops.
 //
 // Each line of its output has the Unix time in nanoseconds, an event and the token: "1798761600000000000 working 42".

@@ -202,7 +202,7 @@ func (r *request) acquire() {
 	w := r.w
 	r.attempts++
 	r.pending = r.newAttempt()
-	// The cluster remembers nothing of a request that needed one attempt; see docs/retries.md.
+	// The cluster remembers nothing of a request that needed one attempt; see docs/programs/retries.md.
 	if (r.attempts > 1 || !w.numbered) && !r.unnamed && w.chance(10) {
 		r.newAttempt().closes = w.delay()
 	}

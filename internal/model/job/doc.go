@@ -1,5 +1,5 @@
 // Package job defines the data of a scheduled job: the end of its gap, and the record of its last run. The clients in
-// other languages share the formats. docs/jobs.md is the guide for users.
+// other languages share the formats. docs/programs/jobs.md is the guide for users.
 //
 // # The values of a job
 //

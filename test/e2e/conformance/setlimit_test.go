@@ -16,7 +16,7 @@ import (
 // Each client's program follows the manual's section, and keeps running during a raise and a cut of the limit.
 func TestChangeOfALimit(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile(filepath.Join(drivertest.Repository, "docs/concepts.md"))
+	page, err := os.ReadFile(filepath.Join(drivertest.Repository, "docs/concepts/concepts.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

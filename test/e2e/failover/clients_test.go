@@ -109,7 +109,7 @@ func prepareLock(c *contender) {
 	prepareCommand(c, flags...)
 }
 
-// prepareOnce uses the flags of the cron job in docs/jobs.md.
+// prepareOnce uses the flags of the cron job in docs/programs/jobs.md.
 func prepareOnce(c *contender) { prepareCommand(c, "once", c.name, "--gap", "12h", "--timeout", "30s") }
 
 // prepareCommand runs a job under a lock. The contender believes in its lock for as long as the job's process lives.

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	ttl = 15 * time.Second // the clients' default, and the session timeout in docs/java.md
+	ttl = 15 * time.Second // the clients' default, and the session timeout in docs/programs/java.md
 
-	// forcedLimit is how long a holder may take to notice a forced release; see docs/guarantees.md.
+	// forcedLimit is how long a holder may take to notice a forced release; see docs/concepts/guarantees.md.
 	forcedLimit = ttl + store.DefaultStallLimit
 
 	resolverTimeout = 5 * time.Second // after which a resolver asks the next name server
@@ -87,7 +87,7 @@ func (f fault) lookupTime() time.Duration {
 	return 0
 }
 
-// restartAll follows the procedure in docs/upgrading.md, without a pause.
+// restartAll follows the procedure in docs/cluster/upgrading.md, without a pause.
 func restartAll(r *row) {
 	for _, m := range append([]*clustertest.Member{r.victim}, r.others...) {
 		r.log.add(byTest, "%s stops", m.Name)

@@ -129,7 +129,7 @@ func (r *row) route() {
 	r.removeRoutes = remove
 }
 
-// startProxies runs the configurations of docs/proxy.md, and returns the file with the authority of their certificate.
+// startProxies runs the configurations of docs/cluster/proxy.md, and returns the file with the authority of their certificate.
 func (r *row) startProxies() (caFile string) {
 	const nginxAddress, haproxyAddress = "127.0.0.2", "127.0.0.3"
 	r.names.Set(r.t, nginxHost, nginxAddress)
@@ -154,9 +154,9 @@ func (r *row) startProxies() (caFile string) {
 	return filepath.Join(dir, "ca.crt")
 }
 
-// configuration returns the block of docs/proxy.md that has this language.
+// configuration returns the block of docs/cluster/proxy.md that has this language.
 func (r *row) configuration(language string) string {
-	page, err := os.ReadFile(drivertest.Repository + "/docs/proxy.md")
+	page, err := os.ReadFile(drivertest.Repository + "/docs/cluster/proxy.md")
 	r.require(err)
 	_, text, _ := strings.Cut(string(page), "```"+language+"\n")
 	text, _, _ = strings.Cut(text, "```")

@@ -27,7 +27,7 @@ const (
 	jdbcDriver = "/usr/share/java/postgresql.jar"
 )
 
-// TestManual runs the SQL fence of each language in docs/fencing.md. A template in testdata makes a program of the
+// TestManual runs the SQL fence of each language in docs/programs/fencing.md. A template in testdata makes a program of the
 // code block. Its arguments are the database's URL and pairs of a state and a token, and it prints each pair's outcome.
 func TestManual(t *testing.T) {
 	for _, tt := range []struct {
@@ -152,12 +152,12 @@ func javaCommand(t *testing.T, source string) []string {
 // blockAfter returns the first code block after a heading of the manual.
 func blockAfter(t *testing.T, heading string) string {
 	t.Helper()
-	manual, err := os.ReadFile(repository + "/docs/fencing.md")
+	manual, err := os.ReadFile(repository + "/docs/programs/fencing.md")
 	must(t, err)
 	_, section, _ := strings.Cut(string(manual), "\n"+heading+"\n")
 	parts := strings.SplitN(section, "```", 3)
 	if len(parts) < 3 {
-		t.Fatalf("docs/fencing.md has no code after %q", heading)
+		t.Fatalf("docs/programs/fencing.md has no code after %q", heading)
 	}
 	_, block, _ := strings.Cut(parts[1], "\n")
 	return block

@@ -20,17 +20,17 @@ func TestGuidesAdviseNoRetryOfAnInvalidName(t *testing.T) {
 		row string // takes the place of ROWS in the edits, once for each row; $1 is its error, and $2 its advice
 	}{
 		{
-			example{"docs/sdk.md", "package main", "orders/42", waits, []edit{{`"log"`, `"errors"; "log"`}, {`log.Fatal\(err\)`, "ROWS $0"}}},
+			example{"docs/programs/sdk.md", "package main", "orders/42", waits, []edit{{`"log"`, `"errors"; "log"`}, {`log.Fatal\(err\)`, "ROWS $0"}}},
 			`if errors.Is(err, $1) { log.Fatal("advice: $2") }; `,
 		},
 		{
-			example{"docs/python.md", "def ship", "orders/42", waits, []edit{
+			example{"docs/programs/python.md", "def ship", "orders/42", waits, []edit{
 				withoutDefault, {`(?s)with client.*`, "try: exec('''$0''')\nROWS"},
 			}},
 			"except $1: raise SystemExit(\"advice: $2\")\n",
 		},
 		{
-			example{"docs/typescript.md", "function ship", "orders/42", waits, []edit{
+			example{"docs/programs/typescript.md", "function ship", "orders/42", waits, []edit{
 				withoutNodeStep, withoutDefault,
 				{`import {`, `import * as errors from "lockkeeper-client"; $0`},
 				{`(?s)await locks.*`, "try { $0 } catch (error) { ROWS }"},

@@ -20,7 +20,9 @@ func TestEnvironments(t *testing.T) {
 	if err := os.Symlink(clustertest.Binary(t), filepath.Join(dir, "lockkeeper")); err != nil {
 		t.Fatal(err)
 	}
-	text := func(marker string) string { return example{page: "docs/environments.md", marker: marker}.block(t).text }
+	text := func(marker string) string {
+		return example{page: "docs/programs/environments.md", marker: marker}.block(t).text
+	}
 	shell := func(script string, env ...string) (string, error) {
 		cmd := exec.CommandContext(t.Context(), "sh", "-c", script)
 		cmd.Dir, cmd.Env = dir, append([]string{

@@ -31,7 +31,7 @@ func terminateWithHook(hook string) func(*stepRun) <-chan time.Time {
 // javaForms runs a block for each form of a hold in an executor. HoldLock and ShedLock have no callback, so they cannot see
 // Future.cancel.
 func javaForms(t *testing.T) []stepRecipe {
-	const guide = "docs/java.md"
+	const guide = "docs/programs/java.md"
 	row := func(page, marker, lock string, faults []fault, edits ...edit) stepRecipe {
 		return newStepRecipe(page, marker, lock, faults, append(edits, inFile(t, "Worker.java"))...)
 	}
@@ -61,7 +61,7 @@ func javaForms(t *testing.T) []stepRecipe {
 // trappingScripts gives each command a script that exits with 0 at a signal, although the signal has cut its step short.
 func trappingScripts() []stepRecipe {
 	const script = `trap "kill \$$!; wait; exit 0" TERM INT HUP; while :; do work & wait` // gate mode signals only the script
-	gate := commandStep("docs/run-under-a-lock-reference.md", "sidecar --lock", "billing/worker")
+	gate := commandStep("docs/reference/run-under-a-lock-reference.md", "sidecar --lock", "billing/worker")
 	recipes := append(commandSteps(), gate)
 	for i := range recipes {
 		recipe := &recipes[i]

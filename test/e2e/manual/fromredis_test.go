@@ -101,7 +101,7 @@ func TestMoveFromRedisNeedsThePagesOrderOfLocks(t *testing.T) {
 func TestMoveFromPostgreSQLNeedsTwoDeployments(t *testing.T) {
 	t.Parallel()
 	address, cluster := startPostgres(t), startClusterForMove(t)
-	both := example{page: "docs/from-redis.md", marker: "pg_advisory_xact_lock"}.block(t).text
+	both := example{page: "docs/programs/from-redis.md", marker: "pg_advisory_xact_lock"}.block(t).text
 	blocks := map[version]string{
 		oldLockOnly:    mustApply(t, both, edit{`client\.lock.* as hold, |.*hold\.check.*\n|, hold\.token`, ""}),
 		bothLocks:      both,
@@ -118,7 +118,7 @@ func TestMoveFromPostgreSQLNeedsTwoDeployments(t *testing.T) {
 
 // redisVersions returns the page's first three blocks, indexed by their version.
 func redisVersions(t *testing.T) []string {
-	blocks := blocksOf(t, "docs/from-redis.md")
+	blocks := blocksOf(t, "docs/programs/from-redis.md")
 	return []string{blocks[oldLockOnly].text, blocks[bothLocks].text, blocks[lockkeeperOnly].text}
 }
 

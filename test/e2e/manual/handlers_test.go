@@ -21,12 +21,12 @@ func handlers(t *testing.T) []example {
 		return example{page, marker, "orders/42", givesUp, edits}
 	}
 	return []example{
-		row("docs/sdk.md", "shipOrder", edit{`WithWait\(.*?\)`, "WithWait(wait)"}, inFile(t, "server.go")),
-		row("docs/python.md", "FastAPI()", edit{`from fastapi.*`, ""}, edit{`Client\(`, "${0}grace=600, "}, inFile(t, "server.py")),
-		row("docs/typescript.md", "createServer", edit{`timeoutMs: \d+`, "timeoutMs: 1000 * process.env.WAIT"},
+		row("docs/programs/sdk.md", "shipOrder", edit{`WithWait\(.*?\)`, "WithWait(wait)"}, inFile(t, "server.go")),
+		row("docs/programs/python.md", "FastAPI()", edit{`from fastapi.*`, ""}, edit{`Client\(`, "${0}grace=600, "}, inFile(t, "server.py")),
+		row("docs/programs/typescript.md", "createServer", edit{`timeoutMs: \d+`, "timeoutMs: 1000 * process.env.WAIT"},
 			edit{`listen\(\d+`, `listen(...process.env.LISTEN.split(":").reverse()`}, nodeClient,
 			edit{`Lockkeeper\(\)`, "Lockkeeper({ graceMs: 600_000 })"}),
-		row("docs/java.md", "HttpExchange", edit{`(tryLock\(.*ofSeconds\()\d+`, `${1}Long.parseLong(System.getenv("WAIT"))`},
+		row("docs/programs/java.md", "HttpExchange", edit{`(tryLock\(.*ofSeconds\()\d+`, `${1}Long.parseLong(System.getenv("WAIT"))`},
 			edit{`confirm\(.*`, "confirm(Duration.ofMinutes(3));"}, inFile(t, "Server.java")),
 	}
 }

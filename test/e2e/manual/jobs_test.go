@@ -129,7 +129,7 @@ func goJobs(t *testing.T) []jobGuide {
 }
 
 func pythonJobs(t *testing.T) []jobGuide {
-	const page = "docs/python.md"
+	const page = "docs/programs/python.md"
 	complete := []edit{
 		{`"cron", hour=3[^)]*`, `"interval", seconds=0.2`},
 		{`(chapters|unbilled_customers)\(\)`, "items"},
@@ -146,7 +146,7 @@ func pythonJobs(t *testing.T) []jobGuide {
 }
 
 func nodeJobs() []jobGuide {
-	const page = "docs/typescript.md"
+	const page = "docs/programs/typescript.md"
 	complete := []edit{{`task.stop\(\)`, `($0, writeFileSync("handled", ""))`}, prepend(nodeProgramStart + `
 		const cron = { schedule: (_, job) => ({ timer: setInterval(job, 200), stop() { clearInterval(this.timer); } }) };
 		const unbilledCustomers = () => items, charge = () => step();
@@ -167,7 +167,7 @@ func commandJobs() []jobGuide {
 			while :; do $1 & wait; sleep 0.2; done`},
 	}
 	return []jobGuide{
-		newJobGuide("command, short", false, "docs/jobs.md", "once invoices", "invoices", complete...),
-		newJobGuide("command, long", true, "docs/jobs.md", "once billing", "billing", complete...),
+		newJobGuide("command, short", false, "docs/programs/jobs.md", "once invoices", "invoices", complete...),
+		newJobGuide("command, long", true, "docs/programs/jobs.md", "once billing", "billing", complete...),
 	}
 }

@@ -14,7 +14,7 @@ import (
 func TestRESTRecipeWorksWithTheTTLForTheLongestStep(t *testing.T) {
 	t.Parallel()
 	skiptest.RequirePrograms(t, "python3")
-	const page = "docs/http-api.md"
+	const page = "docs/programs/http-api.md"
 	if rule := regexp.MustCompile("add the extra time.* to `ttl`, up to one hour"); !rule.MatchString(readPage(t, page)) {
 		t.Fatalf("this test follows the rule %q, which the page does not have", rule)
 	}

@@ -41,7 +41,7 @@ func TestOpeningProgramsRun(t *testing.T) {
 	} {
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
-			text := example{page: filepath.Join("docs", page), marker: greeting}.block(t).text
+			text := example{page: filepath.Join("docs", "programs", page), marker: greeting}.block(t).text
 			command := prepare(t, apply(text, edit{`127.0.0.1:7070`, member.HTTP}, edit{`127.0.0.1:2181`, member.ZooKeeper}))
 			ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout)
 			defer cancel()
@@ -57,7 +57,7 @@ func TestOpeningProgramsRun(t *testing.T) {
 
 func TestOpeningProgramReportsItsLoss(t *testing.T) {
 	t.Parallel()
-	const page, prompt = "docs/clients.md", "$ python3 export.py\n"
+	const page, prompt = "docs/programs/clients.md", "$ python3 export.py\n"
 	cluster := clustertest.Start(t, 1, clustertest.Options{})
 	working := filepath.Join(t.TempDir(), "working")
 	text := apply(example{page: page, marker: "client.lock"}.block(t).text, edit{`time\.sleep`, `open(sys.argv[1], "w").close(); $0`})

@@ -104,6 +104,7 @@ func (e edition) page(path string) string { return string(e) + path }
 func readPage(t *testing.T, page string) string {
 	t.Helper()
 	if path, released := strings.CutPrefix(page, string(lastRelease)); released {
+		path = regexp.MustCompile(`^docs/\w+/`).ReplaceAllString(path, "docs/") // that release has all its guides in one directory
 		return readFile(t, filepath.Join(buildtest.Tree(t, buildtest.Last), path))
 	}
 	return readFile(t, filepath.Join(drivertest.Repository, page))

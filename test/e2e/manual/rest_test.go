@@ -59,7 +59,7 @@ func TestRESTRecipe(t *testing.T) {
 		for name, play := range rules {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
-				r := newRun(t, cluster, httpRecipe(t, "docs/http-api.md"))
+				r := newRun(t, cluster, httpRecipe(t, "docs/programs/http-api.md"))
 				play(r, newRESTProxy(r, &r.endpoint))
 				r.wantNothingLeft()
 			})
@@ -70,7 +70,7 @@ func TestRESTRecipe(t *testing.T) {
 func TestRESTRecipeStopsIfItsTTLIsAboveTheLimit(t *testing.T) {
 	t.Parallel()
 	skiptest.RequirePrograms(t, "python3")
-	r := newRun(t, clustertest.Start(t, 1, clustertest.Options{Flags: []string{"--max-ttl", "45s"}}), httpRecipe(t, "docs/http-api.md"))
+	r := newRun(t, clustertest.Start(t, 1, clustertest.Options{Flags: []string{"--max-ttl", "45s"}}), httpRecipe(t, "docs/programs/http-api.md"))
 	r.program.prints = "--max-ttl"
 	r.start()
 	r.want(outcome{})
@@ -81,7 +81,7 @@ func TestRESTRecipeKeepsItsPlaceBehindSlowHolders(t *testing.T) {
 	t.Parallel()
 	skiptest.RequirePrograms(t, "python3")
 	const holding = 12 * time.Second
-	recipe := httpRecipe(t, "docs/http-api.md", edit{`ttl="1m"`, `ttl="10s"`})
+	recipe := httpRecipe(t, "docs/programs/http-api.md", edit{`ttl="1m"`, `ttl="10s"`})
 	r := newRun(t, clustertest.Start(t, 1, clustertest.Options{}), recipe)
 	enqueue := func() clustertest.Hold {
 		hold, err := r.client.Enqueue(t.Context(), r.lock, clustertest.Acquire{Owner: rival, TTL: time.Hour})

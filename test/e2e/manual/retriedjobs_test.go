@@ -13,14 +13,14 @@ func TestRetriedJobsSucceedOnlyWhenTheWorkIsDone(t *testing.T) {
 	t.Parallel()
 	cluster := clustertest.Start(t, 1, clustertest.Options{Flags: withoutExpiry})
 	for _, guide := range []example{
-		{"docs/sdk.md", "runImport", "import", skips, []edit{
+		{"docs/programs/sdk.md", "runImport", "import", skips, []edit{
 			{`(?s)func runImport(.*})`, "err = func$1(ctx, c)"},
 			{`importOrders`, "func(context.Context, sdk.Token) error { return ship() }"},
 			{`fmt.Errorf.*`, `errors.New("skipped")`},
 			dialGo,
 		}},
-		{"docs/python.md", "client.last_run", "invoices", skips, []edit{{`send_invoices`, "ship"}, prepend("import sys\n"), pythonClient}},
-		{"docs/typescript.md", "locks.lastRun", "billing", skips, []edit{{`\bbill\b`, "() => ship()"}, nodeClient}},
+		{"docs/programs/python.md", "client.last_run", "invoices", skips, []edit{{`send_invoices`, "ship"}, prepend("import sys\n"), pythonClient}},
+		{"docs/programs/typescript.md", "locks.lastRun", "billing", skips, []edit{{`\bbill\b`, "() => ship()"}, nodeClient}},
 	} {
 		t.Run(guide.page, func(t *testing.T) {
 			t.Parallel()

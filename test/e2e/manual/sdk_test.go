@@ -21,7 +21,7 @@ func goRecipe(t *testing.T) program {
 		if response.StatusCode != http.StatusOK {
 			<-holdEnded
 		}`
-	text := example{page: "docs/sdk.md", marker: "package main"}.block(t).text
+	text := example{page: "docs/programs/sdk.md", marker: "package main"}.block(t).text
 	for _, change := range []edit{
 		{`"log"`, `"log"; "net/http"`},
 		{`fmt.Println\("shipping.*`, step},

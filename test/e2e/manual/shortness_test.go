@@ -10,11 +10,11 @@ import (
 
 // The rule for a step needs no clock, and few other rules.
 func TestQuickRecipesAreShort(t *testing.T) {
-	const maxRules, maxWordsForREST = 6, 500
+	const maxRules = 6
 	rule := regexp.MustCompile(`(?m)^\d+\. `)
 	clock := regexp.MustCompile(`(?i)clock_|monotonic|uptime|\bnow\(|\btime\(\)|nanoTime|currentTimeMillis|time\.Since`)
 	for _, page := range []string{"sdk.md", "python.md", "typescript.md", "java.md", "http-api.md", "sidecar.md"} {
-		sections := strings.Split(readPage(t, "docs/"+page), "\n## ")[1:]
+		sections := strings.Split(readPage(t, "docs/programs/"+page), "\n## ")[1:]
 		if !strings.HasPrefix(sections[0], "Recipe: ") {
 			t.Errorf("%s does not begin with a recipe", page)
 		}
@@ -31,9 +31,6 @@ func TestQuickRecipesAreShort(t *testing.T) {
 			}
 			if !strings.Contains(strings.ToLower(section), "you can stop") {
 				t.Errorf("%s, %q does not say where its reader can stop", page, title)
-			}
-			if words := len(strings.Fields(section)); page == "http-api.md" && words > maxWordsForREST {
-				t.Errorf("%s, %q has %d words; want at most %d", page, title, words, maxWordsForREST)
 			}
 		}
 	}

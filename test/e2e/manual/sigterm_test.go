@@ -164,7 +164,7 @@ func TestRESTRecipeKeepsItsLockAfterACutStep(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			cluster := clustertest.Start(t, 1, clustertest.Options{Flags: withoutExpiry})
-			r := newRun(t, cluster, httpRecipe(t, "docs/http-api.md", edits...))
+			r := newRun(t, cluster, httpRecipe(t, "docs/programs/http-api.md", edits...))
 			r.work = func() bool {
 				r.signal(syscall.SIGTERM)
 				return false
@@ -181,7 +181,7 @@ func TestRESTRecipeKeepsItsLockAfterACutStep(t *testing.T) {
 // The script's step is a program that SIGTERM would end. After it, the script waits for the signal.
 func TestCommandFinishesItsStepAtSIGTERM(t *testing.T) {
 	t.Parallel()
-	script := example{"docs/run-under-a-lock.md", "--signal-main-only", "orders/42", waits, []edit{
+	script := example{"docs/programs/run-under-a-lock.md", "--signal-main-only", "orders/42", waits, []edit{
 		{`lockkeeper lock`, "touch handled; exec $0"}, // a shell shows no signal before its step has ended
 		{`\./ship.sh book.*pen`, `sh -c "work && work"; while sleep 0.1; do :; done`},
 	}}

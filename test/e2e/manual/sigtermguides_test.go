@@ -40,7 +40,7 @@ func sigtermGuides(t *testing.T, e edition) []sigtermGuide {
 func prepend(text string) edit { return edit{`\A`, text} }
 
 func goAtSIGTERM(t *testing.T, e edition) []sigtermGuide {
-	page := e.page("docs/sdk.md")
+	page := e.page("docs/programs/sdk.md")
 	// guide edits the recipe, and then completes it.
 	guide := func(name string, leads, interrupts bool, edits ...edit) sigtermGuide {
 		edits = append(edits, goStep,
@@ -52,7 +52,7 @@ func goAtSIGTERM(t *testing.T, e edition) []sigtermGuide {
 		return sigtermGuide{name: name, example: recipe, leads: leads, interrupts: interrupts, exitCode: exitAtSIGTERM}
 	}
 	holds := example{page: page, marker: "exportUnderLock"}.block(t).text
-	election := example{page: e.page("docs/elections.md"), marker: "election.Run"}.block(t).text
+	election := example{page: e.page("docs/programs/elections.md"), marker: "election.Run"}.block(t).text
 	return []sigtermGuide{
 		guide("Go", false, true),
 		guide("Go with Lock", false, false, afterDial("return exportUnderLock(ctx, c)\n}\n"+holds),
@@ -93,7 +93,7 @@ async def ship(item, token):
 )
 
 func pythonAtSIGTERM(t *testing.T, e edition) []sigtermGuide {
-	page := e.page("docs/python.md")
+	page := e.page("docs/programs/python.md")
 	guide := func(name, marker string, leads bool, edits ...edit) sigtermGuide {
 		g := sigtermGuide{name: name, example: example{page, marker, "orders/42", waits, edits}, leads: leads, exitCode: exitAtSIGTERM}
 		text := g.block(t).text
@@ -132,7 +132,7 @@ const between = async () => (await fetch(url + "/between")).text();
 
 // nodeSignalHandler returns the TypeScript guide's handler, and the example that begins with it.
 func nodeSignalHandler(t *testing.T, e edition) (string, example) {
-	holder := example{e.page("docs/typescript.md"), `"SIGTERM"`, "orders/42", waits, nil}
+	holder := example{e.page("docs/programs/typescript.md"), `"SIGTERM"`, "orders/42", waits, nil}
 	handler, _, _ := strings.Cut(holder.block(t).text, "try {")
 	return handler, holder
 }
@@ -166,7 +166,7 @@ func javaAtSIGTERM(t *testing.T, e edition) sigtermGuide {
 			new ProcessBuilder(command).start().waitFor();
 		} catch (java.io.IOException | InterruptedException e) { throw new IllegalStateException(e); }
 	}`
-	recipe := example{e.page("docs/java.md"), "class Orders", "orders/42", waits, nil}
+	recipe := example{e.page("docs/programs/java.md"), "class Orders", "orders/42", waits, nil}
 	recipe.edits = []edit{
 		{`var lockkeeper = .*\n`, "${0}" + reportStop},
 		{`class Orders {`, "$0 " + run},
@@ -191,9 +191,9 @@ func httpAtSIGTERM(t *testing.T, e edition) []sigtermGuide {
 		return g
 	}
 	beforeItem := edit{`for item in .*\n`, "$0        " + between + "\n"}
-	holder := guide("sidecar", "docs/sidecar.md", "def post", exitAtSIGTERM, beforeItem)
+	holder := guide("sidecar", "docs/programs/sidecar.md", "def post", exitAtSIGTERM, beforeItem)
 	holder.sidecar = guideSidecar(e, "--app-pid-file", "--ttl 1h")
-	leader := guide("sidecar leader", "docs/sidecar.md", "def leader_token", 0, edit{`time.sleep\(1\)`, "time.sleep(0.01); " + between})
+	leader := guide("sidecar leader", "docs/programs/sidecar.md", "def leader_token", 0, edit{`time.sleep\(1\)`, "time.sleep(0.01); " + between})
 	leader.sidecar, leader.leads = guideSidecar(e, "--elect", "--ttl 1h"), true
-	return []sigtermGuide{guide("REST", "docs/http-api.md", "def post", exitAtSIGTERM, beforeItem), holder, leader}
+	return []sigtermGuide{guide("REST", "docs/programs/http-api.md", "def post", exitAtSIGTERM, beforeItem), holder, leader}
 }

@@ -68,23 +68,23 @@ func firstRecipeSteps(e edition) []stepRecipe {
 	}
 	const inRule = `(?m)^\d\. \*\*[^*]*step\S* (?:within|shorter than)\D*(\d+) s`
 
-	sidecar := row("docs/sidecar.md", "def post", inRule,
+	sidecar := row("docs/programs/sidecar.md", "def post", inRule,
 		[]fault{keepaliveIsLate, sidecarIsCutOff, deployment, cancellation, appIsKilled, sidecarStops}, manyItems, cancelPython)
 	sidecar.sidecar = guideSidecar(e, "--app-pid-file", "")
-	leader := row("docs/sidecar.md", "def leader_token", `Finish the request and the step within\D*(\d+) s`,
+	leader := row("docs/programs/sidecar.md", "def leader_token", `Finish the request and the step within\D*(\d+) s`,
 		[]fault{holderIsCutOff, priorityTakesOver, deployment, cancellation, appIsKilled, sidecarStops},
 		edit{`time.sleep\(1\)`, "time.sleep(0.01)"}, cancelPython)
 	leader.sidecar, leader.elects = guideSidecar(e, "--elect", ""), true
 
 	return []stepRecipe{
-		row("docs/sdk.md", "package main", inRule, withHandler, edit{`fmt.Println\("shipping.*`, `exec.CommandContext(ctx, "work").Run()`},
+		row("docs/programs/sdk.md", "package main", inRule, withHandler, edit{`fmt.Println\("shipping.*`, `exec.CommandContext(ctx, "work").Run()`},
 			edit{`"os"`, `"os"; "os/exec"`}, edit{`range 3`, "range 10000"}, closeGo),
-		row("docs/python.md", "def ship", inRule, withoutHandler, withoutPythonStep, withoutDefault, manyItems, closePython),
-		row("docs/typescript.md", "function ship", inRule, withoutHandler, withoutNodeStep, withoutDefault,
+		row("docs/programs/python.md", "def ship", inRule, withoutHandler, withoutPythonStep, withoutDefault, manyItems, closePython),
+		row("docs/programs/typescript.md", "function ship", inRule, withoutHandler, withoutNodeStep, withoutDefault,
 			edit{`\["book.*\]`, `Array(10000).fill("book")`}, edit{`hold\.signal`, "AbortSignal.any([$0, stop.signal])"}, withSignal, closeNode),
-		row("docs/java.md", "class Orders", `must take less than (\d+) s`, withCurator, javaStep, closeJava,
+		row("docs/programs/java.md", "class Orders", `must take less than (\d+) s`, withCurator, javaStep, closeJava,
 			edit{`List.of\(.*"\)`, `java.util.Collections.nCopies(10000, "book")`}),
-		row("docs/http-api.md", "def post", inRule, []fault{keepaliveIsLate, deployment, cancellation}, manyItems, cancelPython),
+		row("docs/programs/http-api.md", "def post", inRule, []fault{keepaliveIsLate, deployment, cancellation}, manyItems, cancelPython),
 		sidecar,
 		leader,
 	}
@@ -92,7 +92,7 @@ func firstRecipeSteps(e edition) []stepRecipe {
 
 // longSidecarSteps follows the guide's advice for longer steps.
 func longSidecarSteps() stepRecipe {
-	recipe := newStepRecipe("docs/sidecar.md", "max_hold=", "orders/42", []fault{holderIsCutOff, appIsKilled}, manyItems)
+	recipe := newStepRecipe("docs/programs/sidecar.md", "max_hold=", "orders/42", []fault{holderIsCutOff, appIsKilled}, manyItems)
 	recipe.limit = timeOnPage{recipe.page, `start the sidecar with .--grace (\d+)s`}
 	recipe.sidecar = func(r *run) { guideSidecar(current, "--app-pid-file", "--grace "+recipe.limit.read(r.t).String())(r) }
 	return recipe
@@ -112,12 +112,12 @@ func leaderSteps(t *testing.T) []stepRecipe {
 	}
 	nodeHandler, _ := nodeSignalHandler(t, current)
 	return []stepRecipe{
-		row("docs/elections.md", "election.Run", withHandler,
+		row("docs/programs/elections.md", "election.Run", withHandler,
 			edit{`err := (election.Run\(ctx), address`, `err = $1, "a"`}, edit{`scheduleNext`, "ship"}, dialGo, closeGo),
-		row("docs/python.md", "\ndef schedule", withHandler, pythonClient, closePython),
-		row("docs/python.md", "async def schedule", []fault{holderIsCutOff, deployment, cancellation},
+		row("docs/programs/python.md", "\ndef schedule", withHandler, pythonClient, closePython),
+		row("docs/programs/python.md", "async def schedule", []fault{holderIsCutOff, deployment, cancellation},
 			edit{`await ship\(.*`, "await request_async()"}, prepend("client = lockkeeper.AsyncClient()\n"), pythonClient, cancelPython),
-		row("docs/typescript.md", "locks.lead", withHandler, edit{`schedule\(`, "ship("}, edit{`address`, `"a"`},
+		row("docs/programs/typescript.md", "locks.lead", withHandler, edit{`schedule\(`, "ship("}, edit{`address`, `"a"`},
 			prepend(nodeHandler), nodeClient, closeNode),
 	}
 }
@@ -125,13 +125,13 @@ func leaderSteps(t *testing.T) []stepRecipe {
 // jobSteps starts each job without its scheduler. TestJobsSurviveARollingRestart has their SIGTERM.
 func jobSteps() []stepRecipe {
 	return []stepRecipe{
-		newStepRecipe("docs/sdk.md", "c.Once(", "nightly-report", []fault{holderIsCutOff, clientIsClosed}, edit{`ran, err :=`, "_, err ="},
+		newStepRecipe("docs/programs/sdk.md", "c.Once(", "nightly-report", []fault{holderIsCutOff, clientIsClosed}, edit{`ran, err :=`, "_, err ="},
 			prepend(`report := func(ctx context.Context, _ sdk.Token) error { for ctx.Err() == nil { ship(ctx) }; return ctx.Err() }
 			`), dialGo, closeGo),
-		newStepRecipe("docs/python.md", "client.once", "report", []fault{holderIsCutOff, cancellation, clientIsClosed},
+		newStepRecipe("docs/programs/python.md", "client.once", "report", []fault{holderIsCutOff, cancellation, clientIsClosed},
 			edit{`@scheduler.*`, ""}, edit{`chapters\(\)`, "items"}, edit{`write\(`, "ship("}, edit{`\z`, "nightly_report()\n"},
 			pythonClient, closePython),
-		newStepRecipe("docs/typescript.md", "locks.once", "nightly", []fault{holderIsCutOff, clientIsClosed}, startNodeJob,
+		newStepRecipe("docs/programs/typescript.md", "locks.once", "nightly", []fault{holderIsCutOff, clientIsClosed}, startNodeJob,
 			prepend(`async function report(hold) { for (;;) { hold.check(); await ship(hold.signal); } }`), nodeClient, closeNode),
 	}
 }
@@ -145,9 +145,9 @@ func commandStep(page, marker, lock string) stepRecipe {
 }
 
 func commandSteps() []stepRecipe {
-	lock := commandStep("docs/run-under-a-lock.md", "lock nightly-report", "nightly-report")
+	lock := commandStep("docs/programs/run-under-a-lock.md", "lock nightly-report", "nightly-report")
 	lock.faults = append(slices.Clone(withCommand), crash)
-	elect := commandStep("docs/elections.md", "lockkeeper elect", "scheduler")
+	elect := commandStep("docs/programs/elections.md", "lockkeeper elect", "scheduler")
 	elect.elects = true
-	return []stepRecipe{lock, elect, commandStep("docs/jobs.md", "once report", "report")}
+	return []stepRecipe{lock, elect, commandStep("docs/programs/jobs.md", "once report", "report")}
 }

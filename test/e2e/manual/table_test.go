@@ -38,7 +38,7 @@ var dialGo = edit{`\A`, `c, err := sdk.Dial(ctx, []string{os.Getenv("LOCKKEEPER_
 `}
 
 func examples() []example {
-	const commands = "docs/run-under-a-lock.md"
+	const commands = "docs/programs/run-under-a-lock.md"
 	command := edit{` -- [^&\n]*`, " -- work "}
 	patient, oneItem := edit{`--max-time \d+`, "--max-time 600"}, edit{`, "pen", "lamp"`, ""}
 	return []example{
@@ -50,47 +50,47 @@ func examples() []example {
 		{"README.md", "hold.confirm", "orders/42", waits, []edit{{`System.out.println`, "ship"}}},
 		{"deploy/package/README.md", "lockkeeper lock", "nightly-report", givesUp, []edit{command}},
 
-		{"docs/sdk.md", ".Do(", "orders/42", waits, []edit{{`(?s).*func run.*?\n(.*)}`, "$1"}, {`fmt.Println.*`, ""}, {`range 3`, "range 1"}}},
-		{"docs/sdk.md", "exportUnderLock", "export", waits, []edit{
+		{"docs/programs/sdk.md", ".Do(", "orders/42", waits, []edit{{`(?s).*func run.*?\n(.*)}`, "$1"}, {`fmt.Println.*`, ""}, {`range 3`, "range 1"}}},
+		{"docs/programs/sdk.md", "exportUnderLock", "export", waits, []edit{
 			{`(?s)func exportUnderLock(.*})`, "err = func$1(ctx, c)"}, {` export\(`, " ship("}, {`, "stock"`, ""}, dialGo,
 		}},
-		{"docs/python.md", "client.lock", "orders/42", waits, []edit{withoutPythonStep, withoutDefault, oneItem}},
-		{"docs/python.md", "on_lost", "export", waits, []edit{{`\A`, "import lockkeeper\nclient = lockkeeper.Client()\n"}}},
-		{"docs/python.md", "uvicorn", "billing", waits, []edit{command}},
-		{"docs/typescript.md", ".request(", "orders/42", waits, []edit{withoutNodeStep, withoutDefault, oneItem}},
-		{"docs/typescript.md", "fetch(", "orders/42", waits, []edit{
+		{"docs/programs/python.md", "client.lock", "orders/42", waits, []edit{withoutPythonStep, withoutDefault, oneItem}},
+		{"docs/programs/python.md", "on_lost", "export", waits, []edit{{`\A`, "import lockkeeper\nclient = lockkeeper.Client()\n"}}},
+		{"docs/programs/python.md", "uvicorn", "billing", waits, []edit{command}},
+		{"docs/programs/typescript.md", ".request(", "orders/42", waits, []edit{withoutNodeStep, withoutDefault, oneItem}},
+		{"docs/programs/typescript.md", "fetch(", "orders/42", waits, []edit{
 			{`\A`, `import { Lockkeeper } from "lockkeeper-client"; const locks = new Lockkeeper();`},
 		}},
-		{"docs/java.md", "class Orders", "orders/42", waits, []edit{
+		{"docs/programs/java.md", "class Orders", "orders/42", waits, []edit{
 			{`(?s).*(var lockkeeper.*?)\n {8}}.*`, "$1"}, oneItem,
 		}},
 
-		{"docs/jobs.md", "once report", "report", skips, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
-		{"docs/jobs.md", "once nightly", "nightly", skips, []edit{command, {`(?s).* root `, ""}}},
-		{"docs/jobs.md", "once dump", "dump", skips, []edit{{`pg_dump shop \S+`, "work"}, {`gzip -f`, "true"}}},
-		{"docs/jobs.md", "once tick", "tick", givesUp, []edit{{`(?s).* www-data `, ""}, {`php .*`, "true"}, {`-- true`, "-- work"}}},
-		{"docs/jobs.md", "once invoices", "invoices", skips, []edit{{`\./invoices.sh`, "work"}}},
-		{"docs/jobs.md", "once billing", "billing", skips, []edit{command, {`(?s).* root `, ""}}},
-		{"docs/jobs.md", "once drill", "drill", skips, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
-		{"docs/jobs.md", "once mail", "mail/order-42", skips, []edit{command}},
+		{"docs/programs/jobs.md", "once report", "report", skips, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
+		{"docs/programs/jobs.md", "once nightly", "nightly", skips, []edit{command, {`(?s).* root `, ""}}},
+		{"docs/programs/jobs.md", "once dump", "dump", skips, []edit{{`pg_dump shop \S+`, "work"}, {`gzip -f`, "true"}}},
+		{"docs/programs/jobs.md", "once tick", "tick", givesUp, []edit{{`(?s).* www-data `, ""}, {`php .*`, "true"}, {`-- true`, "-- work"}}},
+		{"docs/programs/jobs.md", "once invoices", "invoices", skips, []edit{{`\./invoices.sh`, "work"}}},
+		{"docs/programs/jobs.md", "once billing", "billing", skips, []edit{command, {`(?s).* root `, ""}}},
+		{"docs/programs/jobs.md", "once drill", "drill", skips, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
+		{"docs/programs/jobs.md", "once mail", "mail/order-42", skips, []edit{command}},
 
-		{"docs/elections.md", "lockkeeper elect", "scheduler", waits, []edit{command}},
-		{"docs/elections.md", "election.Run", "scheduler", waits, []edit{
+		{"docs/programs/elections.md", "lockkeeper elect", "scheduler", waits, []edit{command}},
+		{"docs/programs/elections.md", "election.Run", "scheduler", waits, []edit{
 			{`(?s)err := election.Run\(ctx, address(.*)scheduleNext(.*?return err\n\t\t})`, `err = election.Run(ctx, "a"${1}ship$2; break`}, dialGo,
 		}},
-		{"docs/fencing.md", "lock import", "import", waits, []edit{{`http://\S+/v1/data`, "$$WORK"}}},
-		{"docs/http-api.md", "/enqueue", "orders/42", waits, []edit{{`\./ship.sh`, "work"}, patient}},
+		{"docs/programs/fencing.md", "lock import", "import", waits, []edit{{`http://\S+/v1/data`, "$$WORK"}}},
+		{"docs/programs/http-api.md", "/enqueue", "orders/42", waits, []edit{{`\./ship.sh`, "work"}, patient}},
 		{commands, "lock nightly-report", "nightly-report", waits, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
 		{commands, "lock deploy/web", "deploy/web", givesUp, []edit{command}},
 		{commands, "--signal-main-only", "orders/42", waits, []edit{{`\./ship.sh book.*pen`, "work"}}},
 		{commands, "lock backup", "backup", waits, []edit{command}},
 		{commands, "lock refresh", "refresh", givesUp, []edit{command, {`--keep \w+`, "--keep 100ms"}}},
 		{commands, "acquire staging", "staging", givesUp, []edit{{`\./deploy.sh`, "work"}}},
-		{"docs/run-under-a-lock-reference.md", "sidecar --lock", "billing/worker", waits, []edit{command}},
-		{"docs/run-under-a-lock-reference.md", "-- lockkeeper lock", "nightly", skips, []edit{
+		{"docs/reference/run-under-a-lock-reference.md", "sidecar --lock", "billing/worker", waits, []edit{command}},
+		{"docs/reference/run-under-a-lock-reference.md", "-- lockkeeper lock", "nightly", skips, []edit{
 			{`database`, "$${LOCK}-inner"}, {`\./backup.sh`, "work"},
 		}},
-		{"docs/security.md", "lockkeeper lock", "orders/42", waits, []edit{command, {`export .*\n`, ""}}},
+		{"docs/cluster/security.md", "lockkeeper lock", "orders/42", waits, []edit{command, {`export .*\n`, ""}}},
 		{"docs/tour.md", "once nightly", "nightly", skips, []edit{command}},
 		{"docs/tour.md", "elect scheduler", "scheduler", waits, []edit{command}},
 		{"docs/tour.md", "lock report", "report", waits, []edit{command, {`.* inspect .*\n`, ""}}},
@@ -99,14 +99,14 @@ func examples() []example {
 
 // withoutWork has, for each page, the last lines of the shell blocks that take a lock only to show the request.
 var withoutWork = map[string][]string{
-	"README.md":                {`"released"`},
-	"deploy/package/README.md": {"lockkeeper inspect"},
-	"docs/cli.md":              {"worker-3"},
-	"docs/deadlocks.md":        {"would never end"},
-	"docs/elections.md":        {"/observe"},
-	"docs/environments.md":     {"printenv", "not_permitted"},
-	"docs/http-api.md":         {`"released"`},
-	"docs/sidecar.md":          {"--priority 1 -- true"},
-	"docs/kubernetes.md":       {"lockkeeper inspect"},
-	"docs/tour.md":             {"&owner=host-7"},
+	"README.md":                     {`"released"`},
+	"deploy/package/README.md":      {"lockkeeper inspect"},
+	"docs/reference/cli.md":         {"worker-3"},
+	"docs/programs/deadlocks.md":    {"would never end"},
+	"docs/programs/elections.md":    {"/observe"},
+	"docs/programs/environments.md": {"printenv", "not_permitted"},
+	"docs/programs/http-api.md":     {`"released"`},
+	"docs/programs/sidecar.md":      {"--priority 1 -- true"},
+	"docs/cluster/kubernetes.md":    {"lockkeeper inspect"},
+	"docs/tour.md":                  {"&owner=host-7"},
 }

@@ -19,7 +19,7 @@ import (
 // drillWait overrides the page's wait. It is the drill's only addition to the page's commands.
 const drillWait = "--wait=1s"
 
-// TestRestoreDrill follows docs/backup.md, and takes its commands and settings from that page. The cluster has TLS and
+// TestRestoreDrill follows docs/cluster/backup.md, and takes its commands and settings from that page. The cluster has TLS and
 // accounts, and has grown from one member to three. Its third machine returns late.
 func TestRestoreDrill(t *testing.T) {
 	t.Parallel()
@@ -73,7 +73,7 @@ type drill struct {
 // startDrill starts a alone, and lets b and c join it.
 func startDrill(t *testing.T) *drill {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/backup.md")
+	page, err := os.ReadFile("../../../docs/cluster/backup.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func (d *drill) quote(t *testing.T, m *clustertest.Member, pattern string) strin
 		"192.0.2.1:2380", d.Members[0].Peer, "192.0.2.2:2380", d.Members[1].Peer, "192.0.2.3:2380", d.Members[2].Peer,
 	).Replace(regexp.MustCompile(pattern).FindString(d.page))
 	if text == "" || strings.Contains(text, "192.0.2.") {
-		t.Fatalf("docs/backup.md has %q for the pattern %q; update the drill", text, pattern)
+		t.Fatalf("docs/cluster/backup.md has %q for the pattern %q; update the drill", text, pattern)
 	}
 	return text
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
 )
 
-// TestFromOneMemberToThree follows "From one member to three" in docs/members.md, and then "Protect a running cluster" in
-// docs/security.md. It takes the commands and settings from these pages. Each kind of client holds a lock throughout.
+// TestFromOneMemberToThree follows "From one member to three" in docs/cluster/members.md, and then "Protect a running cluster" in
+// docs/cluster/security.md. It takes the commands and settings from these pages. Each kind of client holds a lock throughout.
 func TestFromOneMemberToThree(t *testing.T) {
 	t.Parallel()
 	skiptest.RequirePrograms(t, "curl", "jq")
@@ -29,8 +29,8 @@ func TestFromOneMemberToThree(t *testing.T) {
 	}
 	g.kazoo = g.startPair("orders/kazoo", startKazooProgram, "ZOOKEEPER_HOSTS=127.0.0.1:2181")
 
-	addresses := g.grow(readSection(t, "members.md", "From one member to three").steps(5))
-	g.protect(readSection(t, "security.md", "Protect a running cluster").steps(6), addresses)
+	addresses := g.grow(readSection(t, "cluster/members.md", "From one member to three").steps(5))
+	g.protect(readSection(t, "cluster/security.md", "Protect a running cluster").steps(6), addresses)
 
 	for _, p := range g.pairs() {
 		p.finish()

@@ -7,14 +7,14 @@ import (
 	"testing"
 )
 
-// TestTLSBetweenMembersOnAndOff follows "Turn TLS between members on or off" in docs/members.md, in both directions. The
-// cluster starts from the configuration file of docs/security.md, without TLS. One hold lasts throughout.
+// TestTLSBetweenMembersOnAndOff follows "Turn TLS between members on or off" in docs/cluster/members.md, in both directions. The
+// cluster starts from the configuration file of docs/cluster/security.md, without TLS. One hold lasts throughout.
 func TestTLSBetweenMembersOnAndOff(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	setUp := readSection(t, "security.md", "A new cluster")
-	step := readSection(t, "members.md", "Turn TLS between members on or off").steps(3)
-	withTLS := readSection(t, "security.md", "Without TLS for clients").block("tls-cert-file")
+	setUp := readSection(t, "cluster/security.md", "A new cluster")
+	step := readSection(t, "cluster/members.md", "Turn TLS between members on or off").steps(3)
+	withTLS := readSection(t, "cluster/security.md", "Without TLS for clients").block("tls-cert-file")
 	withoutTLS := step[2].code("insecure-") + "\ninsecure-no-accounts: true"
 
 	var addresses []string
@@ -25,14 +25,14 @@ func TestTLSBetweenMembersOnAndOff(t *testing.T) {
 		m.Restart(t)
 		addresses = append(addresses, m.network.Address+":7070")
 	}
-	s.a.run(readSection(t, "security.md", "Without TLS for clients").block("lockkeeper init"))
+	s.a.run(readSection(t, "cluster/security.md", "Without TLS for clients").block("lockkeeper init"))
 	for _, m := range s.machines {
 		m.awaitReady()
 	}
 	s.wantPeers("http", s.machines...)
 	cluster := endpoints(strings.Join(addresses, ","))
 	held := s.startPair("orders", startLockCommand, cluster)
-	s.installCertificates(readSection(t, "members.md", "From one member to three"))
+	s.installCertificates(readSection(t, "cluster/members.md", "From one member to three"))
 
 	for _, change := range []struct{ scheme, settings string }{{"https", withTLS}, {"http", withoutTLS}} {
 		for _, m := range []*machine{s.c, s.b} {

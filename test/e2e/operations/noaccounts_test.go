@@ -11,14 +11,14 @@ import (
 	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
 )
 
-// startRelease starts three members of the last release with the settings of "A new cluster" in docs/security.md, after
+// startRelease starts three members of the last release with the settings of "A new cluster" in docs/cluster/security.md, after
 // adjust has changed them. It returns their addresses for clients.
 func startRelease(t *testing.T, adjust func(*machine)) (g *growth, list []string) {
 	t.Helper()
 	skiptest.RequirePrograms(t, "curl", "jq")
 	g = &growth{site: newSite(t)}
-	setUp := readSection(t, "security.md", "A new cluster")
-	g.installCertificates(readSection(t, "members.md", "From one member to three"))
+	setUp := readSection(t, "cluster/security.md", "A new cluster")
+	g.installCertificates(readSection(t, "cluster/members.md", "From one member to three"))
 	for _, m := range g.machines {
 		m.configure(strings.ReplaceAll(setUp.block("name: a"), "/var/log/lockkeeper", t.TempDir()), setUp.block("lockkeeper serve"))
 		adjust(m)
@@ -84,7 +84,7 @@ func (g *growth) replaceDiskAndGoBack() {
 func TestUpgradeOfMembersWithAccounts(t *testing.T) {
 	t.Parallel()
 	g, list := startRelease(t, func(*machine) {})
-	g.a.run(readSection(t, "security.md", "Protect a running cluster").block("umask"))
+	g.a.run(readSection(t, "cluster/security.md", "Protect a running cluster").block("umask"))
 	g.startHolders("https://", list, "LOCKKEEPER_CA_FILE=tls/http-ca.crt", "LOCKKEEPER_SECRET_FILE=billing.secret")
 	g.restartAllWith(clustertest.Binary(t), "upgrade")
 	g.replaceDiskAndGoBack()
@@ -97,7 +97,7 @@ func TestUpgradeOfMembersWithoutAccounts(t *testing.T) {
 	const withoutAccounts = "insecure-no-accounts: true"
 	g, list := startRelease(t, func(m *machine) {
 		m.unset("tls-dir")
-		m.set(readSection(t, "security.md", "Without TLS for clients").block("tls-cert-file"))
+		m.set(readSection(t, "cluster/security.md", "Without TLS for clients").block("tls-cert-file"))
 	})
 	addresses := strings.Join(list, ",")
 	g.startHolders("http://", list)

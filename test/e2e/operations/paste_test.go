@@ -112,8 +112,8 @@ func TestBlocksStopAtTheirFirstFailure(t *testing.T) {
 	// runs these commands as they are.
 	negation := regexp.MustCompile(`(?m)^! (.*\|\n)?`)
 	for _, file := range []string{
-		packageReadme, "docs/backup.md", "docs/members.md", "docs/migration.md", "docs/monitoring.md", "docs/operations.md",
-		"docs/proxy.md", "docs/security.md", "docs/security-reference.md", "docs/upgrading.md",
+		packageReadme, "docs/cluster/backup.md", "docs/cluster/members.md", "docs/cluster/migration.md", "docs/cluster/monitoring.md", "docs/cluster/operations.md",
+		"docs/cluster/proxy.md", "docs/cluster/security.md", "docs/reference/security-reference.md", "docs/cluster/upgrading.md",
 	} {
 		for _, block := range shellBlocks(t, file) {
 			block = negation.ReplaceAllString(block, "")

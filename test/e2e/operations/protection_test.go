@@ -27,7 +27,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
 )
 
-// TestProtectARunningCluster follows the steps of "Protect a running cluster" in docs/security.md, and then replaces
+// TestProtectARunningCluster follows the steps of "Protect a running cluster" in docs/cluster/security.md, and then replaces
 // both CAs as 'lockkeeper cert renew --help' describes. Clients of each kind work meanwhile. No request may fail.
 func TestProtectARunningCluster(t *testing.T) {
 	t.Parallel()

@@ -40,10 +40,10 @@ func startDaemon(t *testing.T, address string, command ...string) {
 	})
 }
 
-// proxyConfiguration returns the block of docs/proxy.md that has this language.
+// proxyConfiguration returns the block of docs/cluster/proxy.md that has this language.
 func proxyConfiguration(t *testing.T, language string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/proxy.md")
+	page, err := os.ReadFile("../../../docs/cluster/proxy.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ const trialInPages = "/home/USER/.local/state/lockkeeper"
 // slip, and then as intended. The trial's hold must outlast all of that.
 func TestMoveOfATrialStartsNoServiceWithoutItsData(t *testing.T) {
 	t.Parallel()
-	for _, file := range []string{"docs/members.md", packageReadme} {
+	for _, file := range []string{"docs/cluster/members.md", packageReadme} {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			t.Parallel()
 			trialDir, service := t.TempDir(), t.TempDir()
@@ -136,7 +136,7 @@ func awaitLockWaiter(t *testing.T, term *terminal) {
 	})
 }
 
-// TestFailedRestoreOfAnImportStartsNoService pastes step 4 of docs/migration.md without the snapshot, as intended, and then
+// TestFailedRestoreOfAnImportStartsNoService pastes step 4 of docs/cluster/migration.md without the snapshot, as intended, and then
 // over existing data, as after a rehearsal.
 func TestFailedRestoreOfAnImportStartsNoService(t *testing.T) {
 	t.Parallel()
@@ -146,7 +146,7 @@ func TestFailedRestoreOfAnImportStartsNoService(t *testing.T) {
 		t.Fatal(err)
 	}
 	block := strings.NewReplacer("lockkeeper snapshot", clustertest.Binary(t)+" snapshot", "/etc/lockkeeper/lockkeeper.yaml", config).
-		Replace(shellBlock(t, "docs/migration.md", "snapshot restore"))
+		Replace(shellBlock(t, "docs/cluster/migration.md", "snapshot restore"))
 
 	paste(t, dir, block).wantFailure("locks.snapshot")
 	c := clustertest.NewCluster(clustertest.NewMember(t, "a"))
@@ -155,7 +155,7 @@ func TestFailedRestoreOfAnImportStartsNoService(t *testing.T) {
 	paste(t, dir, block).wantFailure("not empty")
 }
 
-// TestRepeatedBlocksKeepTheSecrets pastes the blocks of docs/security.md that create accounts twice. The second attempt
+// TestRepeatedBlocksKeepTheSecrets pastes the blocks of docs/cluster/security.md that create accounts twice. The second attempt
 // fails, and must not empty the file with the only copy of the secret.
 func TestRepeatedBlocksKeepTheSecrets(t *testing.T) {
 	t.Parallel()
@@ -165,7 +165,7 @@ func TestRepeatedBlocksKeepTheSecrets(t *testing.T) {
 		clustertest.Binary(t), dataDir)
 	createsSecret := regexp.MustCompile(`account create (\w+) .*> `)
 	checked := 0
-	for _, block := range shellBlocks(t, "docs/security.md") {
+	for _, block := range shellBlocks(t, "docs/cluster/security.md") {
 		accounts := createsSecret.FindAllStringSubmatch(block, -1)
 		if accounts == nil {
 			continue

@@ -99,7 +99,7 @@ func (c *clients) closeSession(retrying *clustertest.Client, session string) err
 // silentTTL is the TTL of the sessions that stop their keepalives.
 const silentTTL = 3 * time.Second
 
-// latestExpiry is how long after its TTL a silent session ends at the latest. See docs/guarantees.md.
+// latestExpiry is how long after its TTL a silent session ends at the latest. See docs/concepts/guarantees.md.
 const latestExpiry = 1500 * time.Millisecond
 
 // runSilent acquires a lock, sends no more keepalives, and waits for the lock in another session. It must get the

@@ -1,7 +1,7 @@
 //go:build linux
 
 // Package robustness runs clients of every protocol on the same locks, while it injects faults that are chosen at
-// random from a seed. It checks what docs/guarantees.md promises. See README.md.
+// random from a seed. It checks what docs/concepts/guarantees.md promises. See README.md.
 package robustness
 
 import (

@@ -86,7 +86,7 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var delay time.Duration
 	var timeout <-chan time.Time
 	open := keepOpen()
-	// A copy of a first attempt that arrives after the release is a new request. See docs/retries.md.
+	// A copy of a first attempt that arrives after the release is a new request. See docs/programs/retries.md.
 	mayCopy := !bytes.Contains(body, []byte(`"attempt":1,`))
 	switch target := p.target.Load(); {
 	case r.Method == http.MethodGet:

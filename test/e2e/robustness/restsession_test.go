@@ -14,7 +14,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
 )
 
-// A restSession is a [session] that follows the rules of docs/retries.md.
+// A restSession is a [session] that follows the rules of docs/programs/retries.md.
 type restSession struct {
 	*clustertest.Session
 	worker *worker

@@ -38,7 +38,7 @@ func prepareSwitch(t *testing.T, n int, classPath string) (zktest.Ensemble, *clu
 	return apache, clustertest.NewCluster(members...)
 }
 
-// switchOver follows docs/migration.md, while the clients continue to work.
+// switchOver follows docs/cluster/migration.md, while the clients continue to work.
 func switchOver(t *testing.T, apache zktest.Ensemble, c *clustertest.Cluster) {
 	t.Helper()
 	apache.Kill()

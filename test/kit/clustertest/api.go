@@ -52,7 +52,7 @@ type Hold struct {
 	Tokens   []int64   `json:"-"` // the tokens of all holds in the answer, sorted by name
 }
 
-// SafeTime returns the time until which the client may rely on the hold, by the rule of docs/http-api.md.
+// SafeTime returns the time until which the client may rely on the hold, by the rule of docs/programs/http-api.md.
 func (h Hold) SafeTime() time.Time {
 	lasts := cmp.Or(time.Duration(h.DeadlineAfterMS)*time.Millisecond, time.Duration(h.TTL))
 	return h.Sent.Add(lasts - lasts/1000)

@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-// Exit codes. Scripts rely on them; docs/cli.md lists them.
+// Exit codes. Scripts rely on them; docs/reference/cli.md lists them.
 const (
 	OK           = 0
 	Failure      = 1

@@ -12,11 +12,13 @@ import (
 
 // The names of the pages with a special role.
 const (
-	runbook   = "runbook"       // has a section for each alert and notice
-	index     = "index"         // has tables that describe the other pages
-	commands  = "cli-reference" // has a section for each command
-	changelog = "changelog"     // has headings such as "REST", which are about old versions
+	runbook   = "runbook"   // has a section for each alert and notice
+	index     = "index"     // has tables that describe the other pages
+	changelog = "changelog" // has headings such as "REST", which are about old versions
 )
+
+// Commands is the name of the page that has a section for each command, with its help.
+const Commands = "reference/cli-reference"
 
 // A Manual is a set of pages.
 type Manual struct {
@@ -45,7 +47,7 @@ func Read(files fs.FS) (*Manual, error) {
 func pageName(file string) string {
 	file = strings.TrimPrefix(path.Clean("/"+file), "/usr/share/doc/lockkeeper") // Clean removes a leading "../"
 	if file == "/SECURITY.md" {
-		return "security-policy" // "security" is docs/security.md
+		return "security-policy" // "security" is docs/cluster/security.md
 	}
 	name := strings.TrimSuffix(strings.ToLower(file), ".md")
 	if i := strings.LastIndex(name+"/", "/docs/"); i >= 0 {
@@ -57,8 +59,8 @@ func pageName(file string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(name, "/"), "/readme")
 }
 
-// Page returns the page with a name or a path, or nil. The name may lack the page's directory, as in a link between two
-// decisions. The number of a decision is enough: "adr/7".
+// Page returns the page with a name or a path, or nil. The name may lack the page's directory, as in a link within
+// that directory. The number of a decision is enough: "adr/7".
 func (m *Manual) Page(name string) *Page {
 	name = pageName(name)
 	for _, matches := range []func(*Page) bool{
@@ -125,8 +127,10 @@ func (m *Manual) pageOf(section string) *Page {
 		return nil
 	}
 	page, about := pages[0], m.pagesAbout(section)
-	hasOwnPage := slices.ContainsFunc(about, func(name string) bool { return name != page.Name && stems(name) == stems(section) })
-	if page.Name != commands && (hasOwnPage || len(about) > 0 && !slices.Contains(about, page.Name)) {
+	hasOwnPage := slices.ContainsFunc(about, func(name string) bool {
+		return name != page.Name && stems(path.Base(name)) == stems(section)
+	})
+	if page.Name != Commands && (hasOwnPage || len(about) > 0 && !slices.Contains(about, page.Name)) {
 		return nil
 	}
 	return page
@@ -149,13 +153,15 @@ func (m *Manual) pagesWith(section string) []*Page {
 // searchOrder returns the runbook, the other pages for users, those for maintainers, and the changelog.
 func (m *Manual) searchOrder() []*Page {
 	rank := func(p *Page) int {
-		switch p.Name {
-		case runbook:
-			return -1
-		case changelog:
-			return len(m.Pages)
+		switch {
+		case p.Name == runbook:
+			return 0
+		case p.Name == changelog:
+			return 3
+		case p.IsDecision() || path.Dir(p.Name) == "internals":
+			return 2
 		}
-		return strings.Count(p.Name, "/")
+		return 1
 	}
 	return slices.SortedStableFunc(slices.Values(m.Pages), func(a, b *Page) int { return rank(a) - rank(b) })
 }

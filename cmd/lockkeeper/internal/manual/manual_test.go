@@ -152,7 +152,8 @@ func TestComplete(t *testing.T) {
 	for typed, want := range map[string][]string{
 		"r":                   {"readme", "runbook"},
 		"docs/b":              {"docs/backup"},
-		"a":                   {"adr"},
+		"a":                   {"adr", "architecture"},
+		"int":                 {"internals/architecture"},
 		"adr/":                {"adr/0007-a-guard"},
 		"docs/runbook.md#dis": {"docs/runbook.md#disk_slow"},
 		"LockkeeperS":         {"LockkeeperSlowcommits"},

@@ -138,15 +138,22 @@ func mentions(pages []*Page, words string) (topics []string) {
 	return topics
 }
 
-// Complete returns the topics that begin with typed: pages, or after "#", a page's sections. If no page matches, it
-// returns sections of the runbook. Each topic keeps the case of typed, because shells drop other completions.
+// Complete returns the topics that begin with typed: pages with or without their directory, or after "#", a page's
+// sections. If no page matches, it returns sections of the runbook. Each topic keeps the case of typed, because shells
+// drop other completions.
 func (m *Manual) Complete(typed string) []string {
 	name, section, hasSection := strings.Cut(typed, "#")
 	if !hasSection {
 		var names []string
 		for _, p := range m.Pages {
-			if !p.IsDecision() || strings.Contains(typed, "/") {
+			switch {
+			case strings.Contains(typed, "/"):
 				names = append(names, p.Name)
+			case p.IsDecision():
+			case strings.HasPrefix(p.Name, strings.ToLower(typed)):
+				names = append(names, p.Name)
+			default:
+				names = append(names, path.Base(p.Name))
 			}
 		}
 		if topics := completions(typed, strings.TrimPrefix(typed, "docs/"), names); len(topics) > 0 {

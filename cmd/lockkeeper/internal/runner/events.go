@@ -15,7 +15,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/sdk"
 )
 
-// A runEvent is one line of --events, described in docs/run-under-a-lock-reference.md.
+// A runEvent is one line of --events, described in docs/reference/run-under-a-lock-reference.md.
 type runEvent struct {
 	Time     time.Time `json:"time"`
 	Event    string    `json:"event"` // such as "waiting", "acquired" or "lost"

@@ -1,5 +1,5 @@
 <?php
-// Each request works under a lock, by the recipe of docs/sidecar.md. app.py does the same.
+// Each request works under a lock, by the recipe of docs/programs/sidecar.md. app.py does the same.
 declare(strict_types=1);
 
 const STEP_SECONDS = 2;

@@ -1,4 +1,4 @@
-"""Each request works under a lock, by the recipe of docs/sidecar.md. app.php does the same."""
+"""Each request works under a lock, by the recipe of docs/programs/sidecar.md. app.php does the same."""
 
 import json
 import os

@@ -12,7 +12,7 @@ import org.apache.curator.retry.RetryNTimes;
 
 /**
  * The commands "connect", "lock" and "check" of the conformance drivers, for the Java library. Each lock gets a Curator
- * client of its own, for the command's "endpoints", with the settings of docs/java.md.
+ * client of its own, for the command's "endpoints", with the settings of docs/programs/java.md.
  */
 public class Driver {
     private static final Map<String, Hold> holds = new ConcurrentHashMap<>(); // by the id of their command
