@@ -166,7 +166,7 @@ func section(t *testing.T, page *manual.Page, heading string) string {
 
 // The reference must have all commands and flags, and all clients of members the same connection flags.
 func TestCommandsInDocs(t *testing.T) {
-	page := manual.Parse("cli-reference", cliReference())
+	page := manual.Parse("cli-reference", cliReference(readManual(t)))
 	eachCommand(newRoot(&app{}), func(name string, cmd *cobra.Command) {
 		text := section(t, page, name)
 		own, connects := withoutConnectionFlags(docFlags(cmd.Flags()))
