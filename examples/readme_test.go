@@ -9,10 +9,10 @@ import (
 	"testing"
 )
 
-// TestDescriptions checks that each example has a README.md without broken links, and that the main
-// README.md links to it.
+// TestDescriptions checks that each example has a README.md without broken links, and that this
+// directory's README.md links to it.
 func TestDescriptions(t *testing.T) {
-	overview, err := os.ReadFile("../README.md")
+	overview, err := os.ReadFile("README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,8 +30,8 @@ func TestDescriptions(t *testing.T) {
 		if !strings.Contains(string(text), "go test -v ./"+dir) {
 			t.Errorf("%s/README.md does not have the command that repeats the example", dir)
 		}
-		if !strings.Contains(string(overview), "](examples/"+dir+"/README.md)") {
-			t.Errorf("the main README.md does not link to examples/%s/README.md", dir)
+		if !strings.Contains(string(overview), "]("+dir+"/README.md)") {
+			t.Errorf("README.md does not link to %s/README.md", dir)
 		}
 		for _, link := range regexp.MustCompile(`\]\(([^)#\s]+)(?:#([^)\s]+))?\)`).FindAllStringSubmatch(string(text), -1) {
 			if strings.HasPrefix(link[1], "http") {

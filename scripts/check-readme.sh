@@ -9,8 +9,7 @@
 #   sh holder            in the background, until a later block kills it; the script waits until it prints
 #   sh waiter            in the background; it must wait until the next block has run, and then print a higher token
 #   console              each line that begins with "$ " is a command, and a line after it is its shortened JSON response
-#   go, python, ts, java as a program that prints its token; scripts/readme has the code around the fragments
-#   go zookeeper         likewise, with go-zookeeper, whose lock reports no token
+#   go                   as a program that prints its token; scripts/readme has the code around the fragment
 #
 # With the argument "portable", it runs only the sh and console blocks, with the guard of macOS. "make portable" sets GOFLAGS for that.
 set -euo pipefail
@@ -18,11 +17,7 @@ repo=$(cd "$(dirname "$0")/.." && pwd)
 guard=${1:-linux}
 
 if [ -z "${LK_README_PREPARED:-}" ]; then
-	if [ "$guard" = linux ]; then
-		"$repo"/clients/typescript/setup.sh # these two may need the network
-		LK_README_PYTHON=$("$repo"/scripts/python-env.sh)
-	fi
-	export LK_README_PYTHON LK_README_PREPARED=1
+	export LK_README_PREPARED=1
 	if unshare --net true 2>/dev/null && command -v ip >/dev/null; then
 		exec unshare --net "$0" "$guard" # needs root
 	fi
@@ -33,8 +28,7 @@ if [ "$(ip -o link show up 2>/dev/null | grep -c LOOPBACK || true)" = 0 ]; then
 fi
 
 work=$(mktemp -d)
-mkdir -p "$work"/{checkout,tmp,node_modules}
-ln -s "$repo"/clients/typescript "$work"/node_modules/lockkeeper-client
+mkdir -p "$work"/{checkout,tmp}
 cd "$work"/checkout
 ln -s "$repo"/* "$repo"/{.ci,.git} .
 rm -f bin lockkeeper-data # "make run" creates the first anew, and would use the second
@@ -79,23 +73,10 @@ members_are_ready() { [ "$(grep -cE '^lockkeeper (sidecar )?ready' "$work"/membe
 waiter_waits() { bin/lockkeeper inspect report --json | jq -e '.waiters | length == 1' >/dev/null; }
 token_of() { grep -soP 'token \K[0-9]+' "$work/$1.log"; }
 
-# around FILE TEXT prints the file from scripts/readme, with the text in place of the line that says FRAGMENT.
-around() { sed -e '/FRAGMENT/{r /dev/stdin' -e 'd}' "$repo/scripts/readme/$1" <<<"$2"; }
-
-run_program() { # run_program LANGUAGE TEXT
-	local jars
-	case $1 in
-	go) around main.go.in "$2" >"$work"/main.go && CGO_ENABLED=0 go run "$work"/main.go ;;
-	'go zookeeper') around zookeeper.go.in "$2" >"$work"/main.go && CGO_ENABLED=0 go run "$work"/main.go ;;
-	python) "$LK_README_PYTHON" -c "$2" ;;
-	ts) echo "$2" >"$work"/main.mjs && node "$work"/main.mjs ;;
-	java)
-		jars=$(printf '/usr/share/java/%s.jar:' curator-{client,framework,recipes} zookeeper{,-jute} guava failureaccess netty-all slf4j-{api,nop})
-		around Main.java.in "$2" >"$work"/Main.java &&
-			javac -cp "$jars" -sourcepath clients/java/src/main/java -d "$work"/classes "$work"/Main.java &&
-			java -cp "$jars$work"/classes Main
-		;;
-	esac
+# run_go TEXT runs main.go.in, with the text in place of the line that says FRAGMENT.
+run_go() {
+	sed -e '/FRAGMENT/{r /dev/stdin' -e 'd}' "$repo"/scripts/readme/main.go.in <<<"$1" >"$work"/main.go
+	CGO_ENABLED=0 go run "$work"/main.go
 }
 
 # run_transcript TEXT runs the commands of a console block. Each response must have the fields and values that the block
@@ -146,8 +127,7 @@ run_block() { # run_block FENCE TEXT
 		await 'the waiter' waiter_waits
 		;;
 	console) run_transcript "$2" ;;
-	go | python | ts | java) run_program "$1" "$2" | grep 'is ours, with token [0-9]' ;;
-	'go zookeeper') run_program "$1" "$2" | grep 'is ours' ;;
+	go) run_go "$2" | grep 'is ours, with token [0-9]' ;;
 	*) fail "unknown kind of block: $1" ;;
 	esac
 }

@@ -45,8 +45,8 @@ func javaForms(t *testing.T) []stepRecipe {
 	leader := row(guide, "scheduleNext", "scheduler", withCallback, edit{`scheduleNext`, "ship"}, edit{`sleep\(1000\)`, "sleep(10)"})
 	leader.elects = true
 	return []stepRecipe{
-		row("README.md", "hold.confirm", "orders/42", append(slices.Clone(withCallback), hookStops),
-			edit{`Lockkeeper lockkeeper =.*`, ""}, repeat),
+		row(guide, "class Orders", "orders/42", append(slices.Clone(withCallback), hookStops),
+			edit{`(?s).*(lockkeeper\.run.*?\}\);).*`, "$1"}, repeat),
 		row(guide, "lockkeeper.reentrantLock", "stock/42", withoutCallback, repeat),
 		permits,
 		leader,

@@ -72,7 +72,7 @@ func signalSidecar(s *stepRun) <-chan time.Time {
 // startLongStep starts the program and the next holder. It returns at the beginning of a step that takes nearly the time
 // that the page allows.
 func (s *stepRun) startLongStep() <-chan time.Time {
-	length := nearly(s.recipe.limit.read(s.t))
+	length := nearly(s.recipe.limit)
 	var long atomic.Bool
 	s.work = func() bool {
 		if !s.busy.Load() {

@@ -3,7 +3,6 @@
 package manual
 
 import (
-	"regexp"
 	"testing"
 
 	"github.com/lockkeeper/lockkeeper/test/kit/clustertest"
@@ -15,9 +14,6 @@ func TestRESTRecipeWorksWithTheTTLForTheLongestStep(t *testing.T) {
 	t.Parallel()
 	skiptest.RequirePrograms(t, "python3")
 	const page = "docs/programs/http-api.md"
-	if rule := regexp.MustCompile("add the extra time.* to `ttl`, up to one hour"); !rule.MatchString(readPage(t, page)) {
-		t.Fatalf("this test follows the rule %q, which the page does not have", rule)
-	}
 	r := newRun(t, clustertest.Start(t, 1, clustertest.Options{}), httpRecipe(t, page, edit{`ttl="1m"`, `ttl="60m"`}))
 	r.start()
 	r.want(outcome{worked: recipeSteps, succeeded: true})

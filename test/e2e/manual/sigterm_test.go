@@ -135,7 +135,7 @@ func TestTypeScriptStopsSeveralLocks(t *testing.T) {
 func TestTypeScriptWorkerStopsBetweenRounds(t *testing.T) {
 	t.Parallel()
 	guide := nodeAtSIGTERM(t, current)[0]
-	pause := regexp.MustCompile("pause with `(.*?)`").FindStringSubmatch(readPage(t, guide.page))
+	pause := regexp.MustCompile("`(await setTimeout\\(.*?)`").FindStringSubmatch(readPage(t, guide.page))
 	if pause == nil {
 		t.Fatal("the page shows no pause")
 	}
@@ -283,7 +283,7 @@ func (r stopRun) interruptStep() {
 	}
 	r.startUntil(request)
 	granted := r.contend(r.guide.leads, 0)
-	finished := time.Now().Add(readmeStep.read(r.t))
+	finished := time.Now().Add(stepLimit)
 	r.send(syscall.SIGTERM)
 	if next, ok := <-granted; ok && next.Before(finished) {
 		r.t.Errorf("the next holder starts %v before the end of the grace", finished.Sub(next))

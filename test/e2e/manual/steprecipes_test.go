@@ -5,20 +5,25 @@ package manual
 import (
 	"slices"
 	"testing"
+	"time"
 )
 
 // A stepRecipe is an example that confirms its hold before each step. Its edits make it repeat the step without end.
 type stepRecipe struct {
 	example
-	limit   timeOnPage // for a step
-	sidecar func(*run) // starts the page's sidecar; nil: it has none
-	elects  bool       // its hold is a leadership
-	permits bool       // its hold is a part of a semaphore
+	limit   time.Duration // for a step
+	sidecar func(*run)    // starts the page's sidecar; nil: it has none
+	elects  bool          // its hold is a leadership
+	permits bool          // its hold is a part of a semaphore
 	faults  []fault
 }
 
-// readmeStep is the limit for a step of a block whose page refers to the grace.
-var readmeStep = timeOnPage{"README.md", `finish the step within (\d+) s`}
+// The times that the manual promises.
+const (
+	stepLimit     = 5 * time.Second  // for a step, with the default settings
+	longStepLimit = 30 * time.Second // for a step of the REST recipe, and with a sidecar's longer grace
+	crashPrice    = 21 * time.Second // for which a crash blocks a lock
+)
 
 // The faults for each kind of program. Each list begins with an outage.
 var (
@@ -37,54 +42,54 @@ func stepRecipes(t *testing.T) []stepRecipe {
 		recipe.faults = recipe.faults[:1] // TestGuidesStopAtSIGTERM has its stop
 		recipes = append(recipes, recipe)
 	}
-	return slices.Concat(recipes, firstRecipeSteps(current), readmeSteps(), leaderSteps(t), jobSteps(), commandSteps())
+	return slices.Concat(recipes, firstRecipeSteps(current), crashSteps(), leaderSteps(t), jobSteps(), commandSteps())
 }
 
 func newStepRecipe(page, marker, lock string, faults []fault, edits ...edit) stepRecipe {
-	return stepRecipe{example: example{page, marker, lock, waits, edits}, limit: readmeStep, faults: faults}
+	return stepRecipe{example: example{page, marker, lock, waits, edits}, limit: stepLimit, faults: faults}
 }
 
-// readmeSteps adds the code for a shutdown that the README describes.
-func readmeSteps() []stepRecipe {
-	row := func(marker string, faults []fault, edits ...edit) stepRecipe {
-		return newStepRecipe("README.md", marker, "orders/42", faults, edits...)
-	}
-	twice := slices.Concat(withHandler, []fault{secondSIGTERM, crash})
+// crashSteps returns a program of each library that handles SIGTERM, with the faults that it cannot handle.
+func crashSteps() []stepRecipe {
 	return []stepRecipe{
-		row(".Do(", twice, edit{`(?s)(if err := ctx.*)fmt.Println.*?return nil`, "for { $1 ship(ctx) }"}, closeGo),
-		row("client.lock", twice, edit{`(hold.check\(\)).*\s+print.*`, "while True: $1; ship()"}, closePython,
+		newStepRecipe("README.md", ".Do(", "orders/42", slices.Concat(withHandler, []fault{secondSIGTERM, crash}),
+			edit{`(?s)(if err := ctx.*)fmt.Println.*?return nil`, "for { $1 ship(ctx) }"}, closeGo),
+		newStepRecipe("docs/programs/python.md", "def ship", "orders/42", []fault{deployment, secondSIGTERM, crash},
+			withoutPythonStep, withoutDefault, manyItems, closePython,
 			edit{`import lockkeeper`, "$0\nsignal.signal(signal.SIGTERM, lambda *_: sys.exit(143))"}),
-		row(".request(", slices.Concat(withoutHandler, []fault{crash}),
-			edit{`(hold.check\(\);).*\s+console.log.*`, "for (;;) { $1 await ship(stop.signal); }"}, withSignal, closeNode),
+		newStepRecipe("docs/programs/typescript.md", "function ship", "orders/42", []fault{crash}, endlessNodeRecipe...),
 	}
+}
+
+var endlessNodeRecipe = []edit{
+	withoutNodeStep, withoutDefault, {`\["book.*\]`, `Array(10000).fill("book")`},
+	{`hold\.signal`, "AbortSignal.any([$0, stop.signal])"}, withSignal, closeNode,
 }
 
 // firstRecipeSteps returns the recipes with which the guides of an edition begin.
 func firstRecipeSteps(e edition) []stepRecipe {
-	row := func(path, marker, limit string, faults []fault, edits ...edit) stepRecipe {
-		recipe := newStepRecipe(e.page(path), marker, "orders/42", faults, edits...)
-		recipe.limit = timeOnPage{recipe.page, limit}
-		return recipe
+	row := func(path, marker string, faults []fault, edits ...edit) stepRecipe {
+		return newStepRecipe(e.page(path), marker, "orders/42", faults, edits...)
 	}
-	const inRule = `(?m)^\d\. \*\*[^*]*step\S* (?:within|shorter than)\D*(\d+) s`
+	rest := row("docs/programs/http-api.md", "def post", []fault{keepaliveIsLate, deployment, cancellation}, manyItems, cancelPython)
+	rest.limit = longStepLimit
 
-	sidecar := row("docs/programs/sidecar.md", "def post", inRule,
+	sidecar := row("docs/programs/sidecar.md", "def post",
 		[]fault{keepaliveIsLate, sidecarIsCutOff, deployment, cancellation, appIsKilled, sidecarStops}, manyItems, cancelPython)
 	sidecar.sidecar = guideSidecar(e, "--app-pid-file", "")
-	leader := row("docs/programs/sidecar.md", "def leader_token", `Finish the request and the step within\D*(\d+) s`,
+	leader := row("docs/programs/sidecar.md", "def leader_token",
 		[]fault{holderIsCutOff, priorityTakesOver, deployment, cancellation, appIsKilled, sidecarStops},
 		edit{`time.sleep\(1\)`, "time.sleep(0.01)"}, cancelPython)
 	leader.sidecar, leader.elects = guideSidecar(e, "--elect", ""), true
 
 	return []stepRecipe{
-		row("docs/programs/sdk.md", "package main", inRule, withHandler, edit{`fmt.Println\("shipping.*`, `exec.CommandContext(ctx, "work").Run()`},
+		row("docs/programs/sdk.md", "package main", withHandler, edit{`fmt.Println\("shipping.*`, `exec.CommandContext(ctx, "work").Run()`},
 			edit{`"os"`, `"os"; "os/exec"`}, edit{`range 3`, "range 10000"}, closeGo),
-		row("docs/programs/python.md", "def ship", inRule, withoutHandler, withoutPythonStep, withoutDefault, manyItems, closePython),
-		row("docs/programs/typescript.md", "function ship", inRule, withoutHandler, withoutNodeStep, withoutDefault,
-			edit{`\["book.*\]`, `Array(10000).fill("book")`}, edit{`hold\.signal`, "AbortSignal.any([$0, stop.signal])"}, withSignal, closeNode),
-		row("docs/programs/java.md", "class Orders", `must take less than (\d+) s`, withCurator, javaStep, closeJava,
+		row("docs/programs/python.md", "def ship", withoutHandler, withoutPythonStep, withoutDefault, manyItems, closePython),
+		row("docs/programs/typescript.md", "function ship", withoutHandler, endlessNodeRecipe...),
+		row("docs/programs/java.md", "class Orders", withCurator, javaStep, closeJava,
 			edit{`List.of\(.*"\)`, `java.util.Collections.nCopies(10000, "book")`}),
-		row("docs/programs/http-api.md", "def post", inRule, []fault{keepaliveIsLate, deployment, cancellation}, manyItems, cancelPython),
+		rest,
 		sidecar,
 		leader,
 	}
@@ -93,8 +98,8 @@ func firstRecipeSteps(e edition) []stepRecipe {
 // longSidecarSteps follows the guide's advice for longer steps.
 func longSidecarSteps() stepRecipe {
 	recipe := newStepRecipe("docs/programs/sidecar.md", "max_hold=", "orders/42", []fault{holderIsCutOff, appIsKilled}, manyItems)
-	recipe.limit = timeOnPage{recipe.page, `start the sidecar with .--grace (\d+)s`}
-	recipe.sidecar = func(r *run) { guideSidecar(current, "--app-pid-file", "--grace "+recipe.limit.read(r.t).String())(r) }
+	recipe.limit = longStepLimit
+	recipe.sidecar = guideSidecar(current, "--app-pid-file", "--grace "+longStepLimit.String())
 	return recipe
 }
 

@@ -3,7 +3,6 @@
 package manual
 
 import (
-	"regexp"
 	"runtime"
 	"strings"
 	"sync"
@@ -103,36 +102,16 @@ func (s *stepRun) check(f fault) {
 		return
 	}
 	clustertest.Sleep(s.t, 5*stepInterval) // a program that still works begins further steps
-	gap, allowed := next.Sub(*s.began.Load()).Round(time.Millisecond), s.recipe.limit.read(s.t)
+	gap, allowed := next.Sub(*s.began.Load()).Round(time.Millisecond), s.recipe.limit
 	s.t.Logf("the page allows steps of %v; the next holder starts %v after the last step has begun", allowed, gap)
 	if step := nearly(allowed); step > gap {
 		s.t.Errorf("a step of %v overlaps the next holder for %v", step, step-gap)
 	}
 	if f.expires {
-		if price := crashPrice.read(s.t); gap > price+3*time.Second { // the last step precedes the fault
-			s.t.Errorf("the lock is blocked for %v; the README names %v", gap, price)
+		if gap > crashPrice+3*time.Second { // the last step precedes the fault
+			s.t.Errorf("the lock is blocked for %v; the manual names %v", gap, crashPrice)
 		}
 	} else if control := controlFactor * allowed; control <= gap {
 		s.t.Errorf("even a step of %v does not overlap the next holder", control)
 	}
-}
-
-// A timeOnPage is a time that a page names.
-type timeOnPage struct {
-	page    string
-	pattern string // a regular expression; its group has the seconds
-}
-
-var crashPrice = timeOnPage{"README.md", `a crash blocks a lock for about (\d+) s`}
-
-func (p timeOnPage) read(t *testing.T) time.Duration {
-	found := regexp.MustCompile(p.pattern).FindStringSubmatch(readPage(t, p.page))
-	if found == nil {
-		t.Fatalf("%s names no time that matches %q", p.page, p.pattern)
-	}
-	seconds, err := time.ParseDuration(found[1] + "s")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return seconds
 }

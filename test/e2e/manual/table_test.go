@@ -45,9 +45,6 @@ func examples() []example {
 		{"README.md", "first job", "report", waits, []edit{command, {`&\n`, "& wait $$!\n"}}},
 		{"README.md", "second job", "report", waits, []edit{command}},
 		{"README.md", ".Do(", "orders/42", waits, []edit{{`fmt.Println.*\s+return nil`, "return ship()"}}},
-		{"README.md", "client.lock", "orders/42", waits, []edit{{`print\(`, "ship("}}},
-		{"README.md", ".request(", "orders/42", waits, []edit{{`console.log`, "await ship"}}},
-		{"README.md", "hold.confirm", "orders/42", waits, []edit{{`System.out.println`, "ship"}}},
 		{"deploy/package/README.md", "lockkeeper lock", "nightly-report", givesUp, []edit{command}},
 
 		{"docs/programs/sdk.md", ".Do(", "orders/42", waits, []edit{{`(?s).*func run.*?\n(.*)}`, "$1"}, {`fmt.Println.*`, ""}, {`range 3`, "range 1"}}},
@@ -99,7 +96,7 @@ func examples() []example {
 
 // withoutWork has, for each page, the last lines of the shell blocks that take a lock only to show the request.
 var withoutWork = map[string][]string{
-	"README.md":                     {`"released"`},
+	"README.md":                     {`"released"`, "kill $!"},
 	"deploy/package/README.md":      {"lockkeeper inspect"},
 	"docs/reference/cli.md":         {"worker-3"},
 	"docs/programs/deadlocks.md":    {"would never end"},
