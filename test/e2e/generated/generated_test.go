@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package generated tests the clients that the commands in docs/programs/http-api.md generate from the OpenAPI description.
+// Package generated tests the clients that the commands in docs/programs/generated-clients.md generate from the OpenAPI description.
 package generated
 
 import (
@@ -87,10 +87,10 @@ func TestClientsFromOpenAPI(t *testing.T) {
 
 func documentedCommands(t *testing.T) string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(repository, "docs", "programs", "http-api.md"))
-	found := regexp.MustCompile("(?s)\n## Generated clients\n.*?```sh\n(.*?)```").FindSubmatch(page)
+	page, err := os.ReadFile(filepath.Join(repository, "docs", "programs", "generated-clients.md"))
+	found := regexp.MustCompile("(?s)```sh\n(.*?)```").FindSubmatch(page)
 	if found == nil {
-		t.Fatalf("docs/programs/http-api.md has no commands under \"Generated clients\" (%v)", err)
+		t.Fatalf("docs/programs/generated-clients.md has no block of commands (%v)", err)
 	}
 	return string(found[1])
 }
