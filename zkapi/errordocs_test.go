@@ -13,7 +13,7 @@ import (
 // Package znode has a text for each code that ZooKeeper clients receive, with two exceptions. A member sends -1 for errors
 // that ZooKeeper does not have, and clients themselves report -4 when their connection closes.
 func TestErrorCodesInDocsExist(t *testing.T) {
-	const page = "../docs/programs/zookeeper-compatibility.md"
+	const page = "../docs/reference/zookeeper-reference.md"
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)

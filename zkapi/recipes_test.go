@@ -42,7 +42,7 @@ func TestRecipes(t *testing.T) {
 		}
 		b.WriteString("\n")
 	}
-	checkTable(t, "../docs/programs/zookeeper-compatibility.md", "TestRecipes", recipesBegin, recipesEnd, b.String())
+	checkTable(t, "../docs/reference/zookeeper-recipes.md", "TestRecipes", recipesBegin, recipesEnd, b.String())
 }
 
 // cell returns the text of the cell. It leaves out the usual result, which the page states above the table.
