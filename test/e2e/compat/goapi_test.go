@@ -24,7 +24,7 @@ import (
 var packagesForPrograms = []string{"./sdk", "./sdk/fence", "./sdk/sdktest", "./sidecar"}
 
 // allowedChanges maps incompatible changes of these packages to the reason why they are accepted. The key is the change
-// as the test reports it. A name that the user docs show also needs its upgrade step in the changelog.
+// as the test reports it. A name that the user docs show also needs a step in docs/cluster/upgrading-checklist.md.
 var allowedChanges = map[string]string{
 	restframeChange("(*Client).Forward", "func(context.Context, restframe.Request) (restframe.Response, error)"): onlyForTheSidecar,
 	restframeChange("WithForwarding", "func(restframe.Forwarding) Option"):                                       onlyForTheSidecar,
