@@ -28,6 +28,8 @@
 // [RWMutex], [MultiLock] and [Semaphore] have a Do too. To limit the wait for a lock, but not the work, use [WithWait].
 //
 // To stop, for example at SIGTERM, cancel the context of the lock's call, and call [Client.Close] before the program exits.
+// To finish the current step and hand over without the grace, use [Mutex.Lock] instead of Do. Pass [Hold.Context] to the steps,
+// check both contexts before each step, and call [Hold.Unlock] with [context.WithoutCancel].
 //
 // # Guarantees
 //

@@ -61,8 +61,8 @@ func TestManualShowsThisProgram(t *testing.T) {
 		}
 		return strings.ReplaceAll(string(text), "\t", "")
 	}
-	block := regexp.MustCompile("(?s)\n## Frameworks\n.*?```go\n(.*?)```").FindStringSubmatch(withoutTabs("../../docs/programs/sdk.md"))
+	block := regexp.MustCompile("```go\n([^`]*gocron\\.[^`]*)```").FindStringSubmatch(withoutTabs("../../docs/reference/sdk-reference.md"))
 	if block == nil || !strings.Contains(withoutTabs("main.go"), block[1]) {
-		t.Error(`the code under "Frameworks" in docs/programs/sdk.md is not a part of main.go`)
+		t.Error("the code for gocron in docs/reference/sdk-reference.md is not a part of main.go")
 	}
 }

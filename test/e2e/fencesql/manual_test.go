@@ -42,7 +42,7 @@ func TestManual(t *testing.T) {
 		t.Run(tt.language, func(t *testing.T) {
 			template, err := os.ReadFile(filepath.Join("testdata", tt.file+".txt"))
 			must(t, err)
-			program := strings.Replace(string(template), "THE_BLOCK", blockAfter(t, "### "+tt.language), 1)
+			program := strings.Replace(string(template), "THE_BLOCK", blockAfter(t, "fencing.md", "### "+tt.language), 1)
 			source := filepath.Join(t.TempDir(), tt.file)
 			must(t, os.WriteFile(source, []byte(program), 0o600))
 			checkProgram(t, tt.command(t, source))
@@ -54,7 +54,7 @@ func TestManual(t *testing.T) {
 func TestManualStore(t *testing.T) {
 	template, err := os.ReadFile("testdata/store.go.txt")
 	must(t, err)
-	program := strings.Replace(string(template), "THE_BLOCK", blockAfter(t, "### Saving the tokens"), 1)
+	program := strings.Replace(string(template), "THE_BLOCK", blockAfter(t, "fencing-http.md", "### Saving the tokens"), 1)
 	source := filepath.Join(t.TempDir(), "main.go")
 	must(t, os.WriteFile(source, []byte(program), 0o600))
 	_, url := newOrders(t)
@@ -117,7 +117,7 @@ func newOrders(t *testing.T) (db *sql.DB, url string) {
 	must(t, err)
 	t.Cleanup(func() { must(t, db.Close()) })
 	const orders = "CREATE TABLE orders (id integer, state text CHECK (state <> 'invalid')); INSERT INTO orders VALUES (42, 'new')"
-	_, err = db.ExecContext(t.Context(), blockAfter(t, "## SQL")+";"+orders)
+	_, err = db.ExecContext(t.Context(), blockAfter(t, "fencing.md", "## SQL")+";"+orders)
 	must(t, err)
 	return db, url
 }
@@ -149,15 +149,15 @@ func javaCommand(t *testing.T, source string) []string {
 	return []string{"java", "--class-path", jdbcDriver, source}
 }
 
-// blockAfter returns the first code block after a heading of the manual.
-func blockAfter(t *testing.T, heading string) string {
+// blockAfter returns the first code block after a heading of a page in docs/programs.
+func blockAfter(t *testing.T, page, heading string) string {
 	t.Helper()
-	manual, err := os.ReadFile(repository + "/docs/programs/fencing.md")
+	manual, err := os.ReadFile(repository + "/docs/programs/" + page)
 	must(t, err)
 	_, section, _ := strings.Cut(string(manual), "\n"+heading+"\n")
 	parts := strings.SplitN(section, "```", 3)
 	if len(parts) < 3 {
-		t.Fatalf("docs/programs/fencing.md has no code after %q", heading)
+		t.Fatalf("docs/programs/%s has no code after %q", page, heading)
 	}
 	_, block, _ := strings.Cut(parts[1], "\n")
 	return block
