@@ -19,20 +19,25 @@ import (
 	"github.com/lockkeeper/lockkeeper/test/kit/relaytest"
 )
 
-// manualCode returns the first code block in a language from a section of docs/programs/java.md.
+// manualCode returns the first code block in a language from a section of one of the pages docs/programs/java*.md.
 func manualCode(heading, language string) (string, error) {
-	page, err := os.ReadFile("../../docs/programs/java.md")
+	paths, err := filepath.Glob("../../docs/programs/java*.md")
 	if err != nil {
 		return "", err
 	}
-	_, section, _ := strings.Cut(string(page), "# "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	_, block, found := strings.Cut(section, "```"+language+"\n")
-	if !found {
-		return "", fmt.Errorf("the section %q of docs/programs/java.md has no %s code", heading, language)
+	for _, path := range paths {
+		page, err := os.ReadFile(path)
+		if err != nil {
+			return "", err
+		}
+		_, section, _ := strings.Cut(string(page), "# "+heading+"\n")
+		section, _, _ = strings.Cut(section, "\n## ")
+		if _, block, found := strings.Cut(section, "```"+language+"\n"); found {
+			code, _, _ := strings.Cut(block, "```")
+			return code, nil
+		}
 	}
-	code, _, _ := strings.Cut(block, "```")
-	return code, nil
+	return "", fmt.Errorf("docs/programs/java*.md has no section %q with %s code", heading, language)
 }
 
 // newProject creates a Maven project outside the checkout from a directory in testdata. Its files are templates,

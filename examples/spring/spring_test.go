@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package spring tests a Spring job that runs on one of several replicas, and the code in docs/programs/java.md.
+// Package spring tests a Spring job that runs on one of several replicas, and the code in docs/programs/java*.md.
 package spring
 
 import (

@@ -1,4 +1,4 @@
-"""The Django view of docs/programs/python.md, with ATOMIC_REQUESTS and PostgreSQL."""
+"""The Django view of docs/programs/python-frameworks.md, with ATOMIC_REQUESTS and PostgreSQL."""
 
 import os
 import re
@@ -11,17 +11,18 @@ from pathlib import Path
 import pytest
 from support import ROOT, eventually, run, run_python
 
-VIEW = re.search(r"### Django\n.*?```python\n(.*?)```", (ROOT / "docs/programs/python.md").read_text(), re.DOTALL)[1]
+PAGE = (ROOT / "docs/programs/python-frameworks.md").read_text()
+SECTION = PAGE.split("\n## Django\n")[1].split("\n## ")[0]
+BLOCK = re.search(r"```python\n(.*?)```", SECTION, re.DOTALL)[1].replace("Client()", "Client(ttl=300)")
+VIEW = BLOCK.replace("timeout=1)", "timeout=60)")  # a slow machine must not end the wait
 
-# Two requests add an item each. The second runs at the worst moment: right after the first one's release.
 SITE = """
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-import django, lockkeeper, psycopg
+import django, psycopg
 from django.conf import settings
-from django.db import connection, models, transaction
-from django.http import HttpResponse
+from django.db import connection, models
 from django.test import Client as Browser
 from django.urls import path
 
@@ -46,10 +47,12 @@ with connection.schema_editor() as editor:
     editor.create_model(Order)
 Order.objects.create(pk=42, items=0)
 
-client = lockkeeper.Client(ttl=300)
 exec(view)
 urlpatterns = [path("", add_item)]
+"""
 
+# Two requests add an item each. The second runs at the worst moment: right after the first one's release.
+TWO_REQUESTS = """
 def post():
     assert Browser().post("/").status_code == 200
 
@@ -73,6 +76,33 @@ with ThreadPoolExecutor() as pool:
     except RuntimeError as error:
         print(error)
 print("items:", Order.objects.get().items)
+"""
+
+ONE_REQUEST = """
+print(Browser().post("/").status_code, "items:", Order.objects.get().items)
+"""
+
+# An operator releases the lock by force, right after the view has called the method.
+LOSS = """
+import os, urllib.request
+
+original = {method}
+
+def call_and_lose(*arguments, **options):
+    {method} = original
+    original(*arguments, **options)
+    url = os.environ["LOCKKEEPER_ENDPOINTS"] + "/v1/locks/orders/42/release?force=true&reason=test"
+    urllib.request.build_opener(urllib.request.ProxyHandler({{}})).open(url, b"").close()
+    assert holds[0].lost.wait(60)
+
+holds, lock = [], client.lock
+client.lock = lambda *arguments, **options: holds.append(lock(*arguments, **options)) or holds[0]
+{method} = call_and_lose
+"""
+
+QUIET = """
+import logging
+logging.disable()
 """
 
 
@@ -107,24 +137,39 @@ def without(view, *parts):
 
 
 def test_the_view_loses_no_update(postgres):
-    assert run_python(SITE, postgres, VIEW) == ["items: 2"]
+    assert run_python(SITE + TWO_REQUESTS, postgres, VIEW) == ["items: 2"]
 
 
 def test_a_lock_inside_the_requests_transaction_loses_an_update(postgres):
     view = without(VIEW, "@transaction.non_atomic_requests", "durable=True")
-    assert run_python(SITE, postgres, view) == ["items: 1"]
+    assert run_python(SITE + TWO_REQUESTS, postgres, view) == ["items: 1"]
 
 
 def test_the_view_fails_without_its_decorator(postgres):
-    error, items = run_python(SITE, postgres, without(VIEW, "@transaction.non_atomic_requests"))
+    view = without(VIEW, "@transaction.non_atomic_requests")
+    error, items = run_python(SITE + TWO_REQUESTS, postgres, view)
     assert "durable" in error
     assert items == "items: 0"
 
 
 def test_the_decorators_in_the_order_of_the_guide_lose_no_update(postgres):
-    sentence = re.search(r"With the decorator, the order.*", (ROOT / "docs/programs/python.md").read_text())[0]
-    decorators = "\n".join(re.findall(r"`(@.*?)`", sentence)).replace("...", '"orders/42"')
+    decorators = "\n".join(re.findall(r"`(@.*?)`", SECTION)).replace("...", '"orders/42"')
     view = re.sub(r"with client.*", "if hold := client.current_hold():", VIEW)
-    assert run_python(SITE, postgres, view.replace("@transaction.non_atomic_requests", decorators)) == [
-        "items: 2"
-    ]
+    view = view.replace("@transaction.non_atomic_requests", decorators)
+    assert run_python(SITE + TWO_REQUESTS, postgres, view) == ["items: 2"]
+
+
+def test_the_view_gives_up_if_the_lock_is_held(postgres, rival):
+    with rival.lock("orders/42"):
+        assert run_python(SITE + QUIET + ONE_REQUEST, postgres, BLOCK) == ["503 items: 0"]
+
+
+def test_the_view_gives_up_if_no_member_responds(postgres, dead_endpoint, monkeypatch):
+    monkeypatch.setenv("LOCKKEEPER_ENDPOINTS", dead_endpoint)
+    assert run_python(SITE + QUIET + ONE_REQUEST, postgres, BLOCK) == ["503 items: 0"]
+
+
+@pytest.mark.parametrize(("method", "items"), [("Order.save", 0), ("connection.commit", 1)])
+def test_the_view_reports_a_loss_before_and_after_the_commit(postgres, method, items):
+    program = SITE + QUIET + LOSS.format(method=method) + ONE_REQUEST
+    assert run_python(program, postgres, VIEW) == [f"500 items: {items}"]

@@ -146,7 +146,10 @@ class PendingHold(Coroutine[Any, Any, AsyncHold]):
 
 
 class AsyncObservation(BaseObservation):
-    """An async iterator over the changes of an election's leadership. One task at a time may iterate."""
+    """An async iterator over the changes of an election's leadership. One task at a time may iterate.
+
+    It ends as an `Observation` does, with `aclose` and `async with` in place of `close` and `with`.
+    """
 
     def __aiter__(self) -> Self:
         return self
@@ -177,7 +180,11 @@ class AsyncClient(BaseClient):
     """A connection to a Lockkeeper cluster, with the calls of `Client`. It belongs to no event loop.
 
     A cancelled call leaves the queue, and releases a grant that has just arrived. A loss cancels the
-    block or the work; with `cancel=False` it may finish.
+    block or the work; with `cancel=False` it may finish. After `task.cancel()`, the request stays in the
+    queue until the task has finished, so await the task before you try the same lock with `timeout=0`.
+
+    The work of `lead` and `once` must be an async function, or the call raises TypeError. A plain function
+    may have done its work, so its job keeps the gap even with `retry_failed`.
 
     If a holder's task is cancelled, its lock stays held for the grace, because the request of its last step
     may still be running. To hand over at once, pass an event as `stop`, and check it before each step.

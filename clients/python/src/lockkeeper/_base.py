@@ -48,8 +48,9 @@ class BaseClient:
             endpoints: The URLs of all members, as a list or with commas. The default is the variable
                 LOCKKEEPER_ENDPOINTS, or else "http://127.0.0.1:7070".
             prefix: Goes before each name, with a slash: with "prod", `lock("orders/42")` takes the lock
-                "prod/orders/42". Results and errors show full names. A name that begins with the prefix is
-                invalid. Leave the argument out for no prefix; None and "" are invalid.
+                "prod/orders/42". Results and errors show full names. A malformed or empty prefix, and a name
+                that begins with the prefix, raise ValueError. None raises TypeError, so leave the argument
+                out for no prefix.
             ttl: How long a hold lasts without a keepalive. Holds survive only a shorter outage: 5 s for
                 certain with the default. It does not limit how long a lock is held.
             grace: How long a step may take. A lock stays held for this time after its work was interrupted

@@ -23,6 +23,7 @@ class Lost(Error):
     """The hold has ended, and another program may have the lock.
 
     `cause` is "expired", "forced", "deleted", "closed", "max_hold", "released", "forked" or "unknown".
+    It is "released" if the program has released the hold, and "forked" for a parent's hold in a forked child.
     `reason` is the text that came with a forced release.
 
     A waiting call raises it if an operator removes the waiter, or takes one of the locks of `lock_all`.

@@ -55,7 +55,7 @@ def charge(invoice, token):
     billing.wait_for_go()
 
 
-guide = (Path(__file__).parents[4] / "docs/programs/python.md").read_text()
+guide = (Path(__file__).parents[4] / "docs/programs/python-frameworks.md").read_text()
 task = re.search(r"### A task that skips.*?```python\n(.*?)```", guide, re.DOTALL)[1]
 names = {"__name__": "guide", "app": app, "client": client, "lockkeeper": lockkeeper, "charge": charge}
 exec(task, names | {"unpaid_invoices": lambda customer: [1]})

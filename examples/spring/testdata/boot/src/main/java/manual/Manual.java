@@ -21,7 +21,7 @@ import org.springframework.stereotype.Component;
 import static manual.Manual.writeReport;
 
 /**
- * Runs the code of docs/programs/java.md at the member in its first argument. After each step it waits for Enter, so that the
+ * Runs the manual's code for Java at the member in its first argument. After each step it waits for Enter, so that the
  * test can look at the member. With a JDBC URL as the second argument, it runs {@link Transactions} instead.
  */
 public class Manual {
