@@ -54,7 +54,7 @@ func (r *reader) testUpgradeWithoutAccounts(t *testing.T) {
 		t.Errorf("a stranger's request for a snapshot gets %.100q; want a refusal", out)
 	}
 
-	protect := findInPage(t, "cluster/security.md", "the values `(security.enabled=.*?)`")
+	protect := findInPage(t, "cluster/security.md", "`(security.enabled=.*?)`")
 	r.run(t, upgradeKeepingValues+"--dry-run=server --set '"+protect+"'")
 
 	r.run(t, "helm rollback lockkeeper 1 -n locks"+waitForRollOut)

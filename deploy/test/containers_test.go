@@ -87,7 +87,7 @@ func testMemberContainer(t *testing.T, p *podman) {
 	}
 }
 
-// testImageDefaults checks that the image's member refuses to serve strangers or to lose its data, and runs the README's trial.
+// testImageDefaults checks that the image's member refuses to serve strangers or to lose its data, and runs the manual's trial.
 func testImageDefaults(t *testing.T, p *podman) {
 	network := clustertest.NewNetwork(t, 1)
 	ns := network.Members[0]
@@ -106,11 +106,8 @@ func testImageDefaults(t *testing.T, p *podman) {
 		wantText(t, p.logs(name), tc.problem)
 	}
 
-	trial := regexp.MustCompile("`docker run .* lockkeeper (serve .*?)`").FindStringSubmatch(readText(t, repositoryRoot, "README.md"))
-	if trial == nil {
-		t.Fatal("the README has no command that runs the image")
-	}
-	p.start(t, "trial", []string{inNetwork(ns), writable, "--user=1234"}, strings.Fields(trial[1])...)
+	trial := findInPage(t, "cluster/install.md", "`docker run .* lockkeeper (serve .*?)`")
+	p.start(t, "trial", []string{inNetwork(ns), writable, "--user=1234"}, strings.Fields(trial)...)
 	api := "http://" + ns.Address + ":7070/v1/"
 	waitUntilReady(t, network.Hub, ns.Address+":7070")
 	if _, err := get(network.Hub, api+"locks/orders/acquire?ttl=1m", "-XPOST"); err != nil {

@@ -22,14 +22,14 @@ func findInPage(t *testing.T, page, pattern string) string {
 	return found[1]
 }
 
-// TestServiceWithAnotherDataDirectory follows "Another data directory" in docs/cluster/operations.md. A read-only mount does the
+// TestServiceWithAnotherDataDirectory follows "Another data directory" in docs/cluster/install.md. A read-only mount does the
 // work of the unit's ProtectSystem=strict. The second start lacks that mount, as with ReadWritePaths.
 func TestServiceWithAnotherDataDirectory(t *testing.T) {
 	t.Parallel()
 	skiptest.RequirePrograms(t, "systemd-analyze")
 	m := newMachine(t)
-	dataDir := findInPage(t, "cluster/operations.md", "`data-dir: (/\\S+)`")
-	dropIn := findInPage(t, "cluster/operations.md", "(?s)```ini\n(.*?)```")
+	dataDir := findInPage(t, "cluster/install.md", "`data-dir: (/\\S+)`")
+	dropIn := findInPage(t, "cluster/install.md", "(?s)```ini\n(.*?)```")
 	for _, key := range []string{"RequiresMountsFor", "ReadWritePaths"} {
 		wantText(t, dropIn, "\n"+key+"="+dataDir+"\n")
 	}
@@ -45,7 +45,7 @@ func TestServiceWithAnotherDataDirectory(t *testing.T) {
 	}
 
 	// The machine has only /etc and /var of its own.
-	m.run(t, strings.ReplaceAll(findInPage(t, "cluster/operations.md", "```sh\n(install -d .*\n)```"), dataDir, "/var"+dataDir))
+	m.run(t, strings.ReplaceAll(findInPage(t, "cluster/install.md", "```sh\n(install -d .*\n)```"), dataDir, "/var"+dataDir))
 	dataDir = "/var" + dataDir
 	writeFile(t, m.root+"/etc/lockkeeper/lockkeeper.yaml", "data-dir: "+dataDir+"\n")
 	serve := "lockkeeper serve --config /etc/lockkeeper/lockkeeper.yaml"
@@ -53,7 +53,7 @@ func TestServiceWithAnotherDataDirectory(t *testing.T) {
 	if err == nil {
 		t.Fatalf("the member succeeds in a read-only directory:\n%s", out)
 	}
-	message := findInPage(t, "cluster/operations.md", "elsewhere, the member exits with `(.*?)`")
+	message := findInPage(t, "cluster/install.md", "`(read-only [^`]*)`")
 	wantText(t, string(out), message)
 	wantText(t, findInPage(t, "runbook.md", "(?m)^\\| `"+message+"` \\|(.*)"), "ReadWritePaths")
 

@@ -19,8 +19,8 @@ import (
 // drillWait overrides the page's wait. It is the drill's only addition to the page's commands.
 const drillWait = "--wait=1s"
 
-// TestRestoreDrill follows docs/cluster/backup.md, and takes its commands and settings from that page. The cluster has TLS and
-// accounts, and has grown from one member to three. Its third machine returns late.
+// TestRestoreDrill follows docs/cluster/backup.md, and takes its commands and settings from that page's code. The cluster has
+// TLS and accounts, and has grown from one member to three. Its third machine returns late.
 func TestRestoreDrill(t *testing.T) {
 	t.Parallel()
 	d := startDrill(t)
@@ -32,15 +32,15 @@ func TestRestoreDrill(t *testing.T) {
 	late.Restart(t)
 	d.WaitReady(t, late)
 	d.MustRun(t, d.command(t, a, `snapshot save locks\.snapshot`)...)
-	d.MustRun(t, d.command(t, a, `snapshot verify locks\.snapshot`)...)
+	verified := d.MustRun(t, d.command(t, a, `snapshot verify locks\.snapshot`)...)
 	forgotten := d.acquire(t, a, "forgotten")
 
-	d.KillAll(t) // step 1; the test has no programs to stop in step 2
+	d.KillAll(t) // step 3; the test has no programs to stop in step 4
 	d.restore(t, a, b)
 	if report := d.Run(t, d.command(t, a, "doctor")...); !strings.Contains(report.Out, "does not reach c") {
 		t.Errorf("doctor does not report the missing member: %+v", report)
 	}
-	d.MustRun(t, "snapshot", "save", filepath.Join(d.dir, "new.snapshot")) // step 6
+	d.MustRun(t, "snapshot", "save", filepath.Join(d.dir, "new.snapshot")) // step 10
 	next := d.acquire(t, b, "forgotten")
 	if next.Token <= forgotten.Token {
 		t.Errorf("the new cluster grants token %d; want more than the old cluster's %d", next.Token, forgotten.Token)
@@ -58,27 +58,29 @@ func TestRestoreDrill(t *testing.T) {
 	clustertest.EventuallyEvery(t, slowPoll, clustertest.WaitTimeout, "doctor finds no problem", func() bool {
 		return d.Run(t, d.command(t, a, "doctor")...).Code == 0
 	})
-	if list := d.MustRun(t, "member", "list"); !strings.Contains(list, "3 voters, quorum 2") {
+	if list := d.MustRun(t, d.command(t, a, "member list")...); !strings.Contains(list, d.quote(t, a, "3 voters, quorum 2")) {
 		t.Errorf("want one cluster of three members:\n%s", list)
+	}
+	clusterID := regexp.MustCompile(`cluster: +(\w+)`)
+	status := d.MustRun(t, d.command(t, a, "status")...)
+	if saved, now := clusterID.FindStringSubmatch(verified), clusterID.FindStringSubmatch(status); saved == nil || now == nil ||
+		saved[1] != now[1] {
+		t.Errorf("want the snapshot's cluster id in the status:\n%s\n%s", verified, status)
 	}
 }
 
 // A drill is a cluster of the members a, b and c, each with a configuration file.
 type drill struct {
 	*clustertest.Cluster
-	page       string
+	code       string // the page's blocks and spans of code
 	dir, certs string
 }
 
 // startDrill starts a alone, and lets b and c join it.
 func startDrill(t *testing.T) *drill {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/cluster/backup.md")
-	if err != nil {
-		t.Fatal(err)
-	}
 	c := clustertest.NewCluster(clustertest.NewMember(t, "a"), clustertest.NewMember(t, "b"), clustertest.NewMember(t, "c"))
-	d := &drill{Cluster: c, page: string(page), dir: t.TempDir(), certs: c.CreateCertificates(t)}
+	d := &drill{Cluster: c, code: readCode(t, "cluster/backup.md"), dir: t.TempDir(), certs: c.CreateCertificates(t)}
 	join := ""
 	for _, m := range d.Members {
 		d.configure(t, m, join)
@@ -103,13 +105,13 @@ func (d *drill) configure(t *testing.T, m *clustertest.Member, membership string
 	}
 }
 
-// quote returns the page's first text that matches the pattern, with the paths of m's machine and the drill's addresses.
+// quote returns the page's first code that matches the pattern, with the paths of m's machine and the drill's addresses.
 func (d *drill) quote(t *testing.T, m *clustertest.Member, pattern string) string {
 	t.Helper()
 	text := strings.NewReplacer(
 		"/etc/lockkeeper/lockkeeper.yaml", d.configFile(m), "locks.snapshot", filepath.Join(d.dir, "locks.snapshot"),
 		"192.0.2.1:2380", d.Members[0].Peer, "192.0.2.2:2380", d.Members[1].Peer, "192.0.2.3:2380", d.Members[2].Peer,
-	).Replace(regexp.MustCompile(pattern).FindString(d.page))
+	).Replace(regexp.MustCompile(pattern).FindString(d.code))
 	if text == "" || strings.Contains(text, "192.0.2.") {
 		t.Fatalf("docs/cluster/backup.md has %q for the pattern %q; update the drill", text, pattern)
 	}
@@ -126,7 +128,7 @@ func (d *drill) command(t *testing.T, m *clustertest.Member, pattern string) []s
 func (d *drill) startWithOldData(t *testing.T, late *clustertest.Member) {
 	t.Helper()
 	const section = "A machine that returns late"
-	d.quote(t, late, "# "+section)
+	readSection(t, "cluster/backup.md", section) // doctor names this heading, so it must exist
 	d.configure(t, late, "")
 	late.Restart(t)
 	clustertest.EventuallyEvery(t, slowPoll, clustertest.WaitTimeout, "doctor names the other cluster", func() bool {
@@ -136,7 +138,7 @@ func (d *drill) startWithOldData(t *testing.T, late *clustertest.Member) {
 	late.Kill(t)
 }
 
-// restore follows steps 3 to 5 on the members' machines. Each member must keep all promises as soon as it is ready.
+// restore follows steps 5 to 8 on the members' machines. Each member must keep all promises as soon as it is ready.
 func (d *drill) restore(t *testing.T, members ...*clustertest.Member) {
 	t.Helper()
 	for _, m := range members {
@@ -145,7 +147,7 @@ func (d *drill) restore(t *testing.T, members ...*clustertest.Member) {
 			t.Fatal(err)
 		}
 		result := d.Run(t, append(d.command(t, m, "snapshot restore"), drillWait)...)
-		listsAll := regexp.MustCompile(`new members: +a=\S+,b=\S+,c=\S+\n`).MatchString(result.Out)
+		listsAll := strings.Contains(result.Out, d.quote(t, m, `new members: +a=\S+,b=\S+,c=\S+\n`))
 		if result.Code != 0 || !listsAll || strings.Contains(result.Err, "--initial-cluster") {
 			t.Fatalf("the restore of %s = %+v; want three members, and no warning of a split", m.Name, result)
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/lockkeeper/lockkeeper/test/kit/skiptest"
 )
 
-// TestFromOneMemberToThree follows "From one member to three" in docs/cluster/members.md, and then "Protect a running cluster" in
+// TestFromOneMemberToThree follows docs/cluster/one-to-three.md, and then "Protect a running cluster" in
 // docs/cluster/security.md. It takes the commands and settings from these pages. Each kind of client holds a lock throughout.
 func TestFromOneMemberToThree(t *testing.T) {
 	t.Parallel()
@@ -29,7 +29,7 @@ func TestFromOneMemberToThree(t *testing.T) {
 	}
 	g.kazoo = g.startPair("orders/kazoo", startKazooProgram, "ZOOKEEPER_HOSTS=127.0.0.1:2181")
 
-	addresses := g.grow(readSection(t, "cluster/members.md", "From one member to three").steps(5))
+	addresses := g.grow(readSection(t, "cluster/one-to-three.md", "From one member to three").steps(8))
 	g.protect(readSection(t, "cluster/security.md", "Protect a running cluster").steps(6), addresses)
 
 	for _, p := range g.pairs() {
@@ -74,7 +74,7 @@ func (g *growth) grow(step []passage) string {
 	updateClients := func(p passage) (addresses string) {
 		addresses = p.find(`export LOCKKEEPER_ENDPOINTS=(\S+)`)
 		g.restartOthers(endpoints(addresses))
-		g.kazoo.restartWith(zooKeeperHosts(addresses, step[2].find(`port (\d+) for ZooKeeper`)))
+		g.kazoo.restartWith(zooKeeperHosts(addresses, step[2].find("`(\\d+)`")))
 		return addresses
 	}
 	updateClients(step[2])
@@ -85,7 +85,7 @@ func (g *growth) grow(step []passage) string {
 	g.a.configure(settings, serve)
 	onA := strings.Join(append(g.a.network.Exec(), clustertest.Binary(g.t)), " ")
 	runOnA := strings.NewReplacer("lockkeeper serve", onA+" serve", "lockkeeper health", onA+" health")
-	block := strings.Replace(step[3].block("trial="), trialInPages, trial, 1)
+	block := strings.Replace(step[4].block("trial="), trialInPages, trial, 1)
 	move := paste(g.t, g.t.TempDir(), runOnA.Replace(g.a.localize(block)))
 	g.a.Stop(g.t)
 	move.wantStart()
@@ -94,13 +94,13 @@ func (g *growth) grow(step []passage) string {
 	g.check("the restart of a")
 
 	for _, m := range []*machine{g.b, g.c} {
-		m.configure(settings+step[4].code("join:"), serve)
+		m.configure(settings+step[6].code("join:"), serve)
 		m.restart()
 	}
-	g.awaitOutput(step[4].code("lockkeeper member list"), step[4].code("3 voters"))
+	g.awaitOutput(step[6].code("lockkeeper member list"), step[6].code("3 voters"))
 	g.check("the joins")
 
-	return updateClients(step[5])
+	return updateClients(step[7])
 }
 
 // protect follows the steps to TLS and accounts for clients.
@@ -116,12 +116,9 @@ func (g *growth) protect(step []passage, addresses string) {
 		secure = append(secure, "https://"+address)
 	}
 	g.restartOthers(endpoints(strings.Join(both, ",")), ca, secret)
-	if !step[2].has("except ZooKeeper clients") {
-		g.kazoo.restartWith(secret)
-	}
 
 	for _, m := range g.machines {
-		m.unset(step[3].find("in place of `(.*?)`"))
+		m.unset(step[3].code("insecure-"))
 		m.set(step[3].block("http-cert-file"))
 		m.restart()
 		g.check("the restart of " + m.Name + " with TLS for clients")
@@ -129,11 +126,7 @@ func (g *growth) protect(step []passage, addresses string) {
 
 	metric := step[5].code("lockkeeper_")
 	g.awaitGrowth(metric) // kazoo has no account yet
-	if step[4].has("its secret") {
-		g.kazoo.restartWith(ca, secret)
-	} else {
-		g.kazoo.restartWith(ca)
-	}
+	g.kazoo.restartWith(ca, secret)
 
 	before := g.sum(metric)
 	for _, protocol := range []string{"stream", "zookeeper"} {
@@ -143,7 +136,7 @@ func (g *growth) protect(step []passage, addresses string) {
 		g.t.Fatalf("%s grows from %v to %v, although all clients should have an account", metric, before, now)
 	}
 	for _, m := range g.machines {
-		m.unset(step[5].find("without `(.*?)`"))
+		m.unset(step[5].code("anonymous"))
 		m.restart()
 		g.check("the restart of " + m.Name + " that requires accounts")
 	}

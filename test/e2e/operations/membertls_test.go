@@ -32,7 +32,7 @@ func TestTLSBetweenMembersOnAndOff(t *testing.T) {
 	s.wantPeers("http", s.machines...)
 	cluster := endpoints(strings.Join(addresses, ","))
 	held := s.startPair("orders", startLockCommand, cluster)
-	s.installCertificates(readSection(t, "cluster/members.md", "From one member to three"))
+	s.installCertificates(readSection(t, "cluster/one-to-three.md", "From one member to three"))
 
 	for _, change := range []struct{ scheme, settings string }{{"https", withTLS}, {"http", withoutTLS}} {
 		for _, m := range []*machine{s.c, s.b} {
@@ -44,7 +44,7 @@ func TestTLSBetweenMembersOnAndOff(t *testing.T) {
 			if m == s.a {
 				join = step[2].code("join:")
 			}
-			m.unset(step[2].find("in place of `(.*?)`") + "|join|insecure-.*|tls-.*-file")
+			m.unset(step[2].code("initial-cluster") + "|join|insecure-.*|tls-.*-file")
 			m.set(join + "\n" + change.settings)
 			m.restart()
 			s.wantPeers(change.scheme, m)

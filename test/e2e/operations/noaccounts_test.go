@@ -18,7 +18,7 @@ func startRelease(t *testing.T, adjust func(*machine)) (g *growth, list []string
 	skiptest.RequirePrograms(t, "curl", "jq")
 	g = &growth{site: newSite(t)}
 	setUp := readSection(t, "cluster/security.md", "A new cluster")
-	g.installCertificates(readSection(t, "cluster/members.md", "From one member to three"))
+	g.installCertificates(readSection(t, "cluster/one-to-three.md", "From one member to three"))
 	for _, m := range g.machines {
 		m.configure(strings.ReplaceAll(setUp.block("name: a"), "/var/log/lockkeeper", t.TempDir()), setUp.block("lockkeeper serve"))
 		adjust(m)

@@ -18,14 +18,25 @@ type passage struct {
 	name, text string
 }
 
-// readSection returns the text between a heading and the next one.
-func readSection(t *testing.T, page, heading string) passage {
+func readPage(t *testing.T, page string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(drivertest.Repository, "docs", page))
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, found := strings.Cut(string(text), "# "+heading+"\n")
+	return string(text)
+}
+
+// readCode returns the fenced blocks and the spans of code of a page, with their backquotes, and without its sentences.
+func readCode(t *testing.T, page string) string {
+	t.Helper()
+	return strings.Join(regexp.MustCompile("(?s)```.*?```|`[^`\n]+`").FindAllString(readPage(t, page), -1), "\n")
+}
+
+// readSection returns the text between a heading and the next one.
+func readSection(t *testing.T, page, heading string) passage {
+	t.Helper()
+	_, section, found := strings.Cut(readPage(t, page), "# "+heading+"\n")
 	if !found {
 		t.Fatalf("%s has no section %q", page, heading)
 	}
@@ -44,8 +55,6 @@ func (p passage) steps(n int) (steps []passage) {
 	}
 	return steps
 }
-
-func (p passage) has(pattern string) bool { return regexp.MustCompile(pattern).MatchString(p.text) }
 
 // find returns the first group of the pattern's first match. It fails the test if there is none.
 func (p passage) find(pattern string) string {

@@ -112,8 +112,10 @@ func TestBlocksStopAtTheirFirstFailure(t *testing.T) {
 	// runs these commands as they are.
 	negation := regexp.MustCompile(`(?m)^! (.*\|\n)?`)
 	for _, file := range []string{
-		packageReadme, "docs/cluster/backup.md", "docs/cluster/members.md", "docs/cluster/migration.md", "docs/cluster/monitoring.md", "docs/cluster/operations.md",
-		"docs/cluster/proxy.md", "docs/cluster/security.md", "docs/reference/security-reference.md", "docs/cluster/upgrading.md",
+		packageReadme, "docs/cluster/backup.md", "docs/cluster/credentials.md", "docs/cluster/install.md", "docs/cluster/jwt.md",
+		"docs/cluster/members.md", "docs/cluster/migration.md", "docs/cluster/monitoring.md", "docs/cluster/one-to-three.md",
+		"docs/cluster/operations.md", "docs/cluster/proxy.md", "docs/cluster/security.md", "docs/cluster/total-loss.md",
+		"docs/cluster/upgrading.md", "docs/reference/security-reference.md",
 	} {
 		for _, block := range shellBlocks(t, file) {
 			block = negation.ReplaceAllString(block, "")

@@ -21,7 +21,7 @@ const trialInPages = "/home/USER/.local/state/lockkeeper"
 // slip, and then as intended. The trial's hold must outlast all of that.
 func TestMoveOfATrialStartsNoServiceWithoutItsData(t *testing.T) {
 	t.Parallel()
-	for _, file := range []string{"docs/cluster/members.md", packageReadme} {
+	for _, file := range []string{"docs/cluster/one-to-three.md", packageReadme} {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			t.Parallel()
 			trialDir, service := t.TempDir(), t.TempDir()
