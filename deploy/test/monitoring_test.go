@@ -86,7 +86,10 @@ func TestMonitoringUsesExportedMetrics(t *testing.T) {
 			}
 		}
 	}
-	for _, doc := range []string{"runbook.md", "cluster/operations.md", "cluster/capacity.md", "cluster/monitoring.md"} {
+	for _, doc := range []string{
+		"runbook.md", "cluster/operations.md", "cluster/capacity.md", "cluster/monitoring.md", "cluster/audit-log.md",
+		"reference/capacity-reference.md", "reference/monitoring-reference.md",
+	} {
 		text, err := os.ReadFile(filepath.Join(repositoryRoot, "docs", doc))
 		if err != nil {
 			t.Fatal(err)

@@ -11,7 +11,13 @@ import (
 )
 
 // guide lists the pages in docs whose commands the tests follow.
-var guide = []string{"cluster/kubernetes.md", "cluster/kubernetes-operations.md"}
+var guide = []string{
+	"cluster/kubernetes.md", "cluster/kubernetes-sidecar.md", "cluster/kubernetes-setups.md", "cluster/kubernetes-operations.md",
+	"cluster/kubernetes-backup.md", "reference/kubernetes-reference.md",
+}
+
+// checklist is the one page that the guide links to as a whole. Each version has other steps there.
+const checklist = "cluster/upgrading-checklist.md"
 
 // A page has the blocks of the guide, and of each section of another page that the guide links to.
 type page struct {
@@ -19,16 +25,20 @@ type page struct {
 	unused map[string]string   // the section of each block that the test has not asked for
 }
 
-// sections returns the text below each heading of a page in docs, by anchor.
+// sections returns the text below each heading of a page in docs, by anchor. A block in a list loses its indentation.
 func sections(t *testing.T, file string) map[string]string {
 	t.Helper()
-	texts, anchor, inBlock := map[string]string{}, "", false
+	texts, anchor, indent, inBlock := map[string]string{}, "", "", false
 	for line := range strings.Lines(readText(t, repositoryRoot, "docs", file)) {
-		inBlock = inBlock != strings.HasPrefix(strings.TrimSpace(line), "```")
+		if before, _, ok := strings.Cut(line, "```"); ok && strings.TrimSpace(before) == "" {
+			inBlock, indent = !inBlock, before
+		} else if !inBlock {
+			indent = ""
+		}
 		if strings.HasPrefix(line, "#") && !inBlock {
 			anchor = anchors(line)[0]
 		}
-		texts[anchor] += line
+		texts[anchor] += strings.TrimPrefix(line, indent)
 	}
 	return texts
 }
@@ -50,15 +60,15 @@ func readPage(t *testing.T) *page {
 	for _, file := range guide {
 		for anchor, text := range sections(t, file) {
 			texts[anchor] += text // a section that has moved leaves its heading and a link behind
+			for _, found := range link.FindAllStringSubmatch(text, -1) {
+				if target := path.Join(path.Dir(file), found[1]); target != checklist && !slices.Contains(guide, target) {
+					add(target+"#"+found[2], sections(t, target)[found[2]])
+				}
+			}
 		}
 	}
 	for anchor, text := range texts {
 		add("#"+anchor, text)
-		for _, found := range link.FindAllStringSubmatch(text, -1) {
-			if file := path.Join("cluster", found[1]); !slices.Contains(guide, file) {
-				add(file+"#"+found[2], sections(t, file)[found[2]])
-			}
-		}
 	}
 	return p
 }

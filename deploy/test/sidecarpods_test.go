@@ -21,7 +21,7 @@ func TestShippedSidecars(t *testing.T) {
 	t.Parallel()
 	// The chart is left out, because it renders deploy/kubernetes/sidecar.
 	files := runProgram(t, nil, "grep", "-rlE", "--include=*.yaml", "--include=*.md", "--exclude-dir=helm", "--exclude-dir=node_modules",
-		"-e", "--app-(pid|connection|health|heartbeat|always)", "deploy", "examples", "docs/cluster/kubernetes.md")
+		"-e", "--app-(pid|connection|health|heartbeat|always)", "deploy", "examples", "docs/cluster/kubernetes-sidecar.md")
 	for file := range strings.FieldsSeq(files) {
 		t.Run(file, func(t *testing.T) {
 			text := readText(t, repositoryRoot, file)
@@ -34,7 +34,7 @@ func TestShippedSidecars(t *testing.T) {
 			if !strings.Contains(text, "initContainers:") {
 				return
 			}
-			if file == "docs/cluster/kubernetes.md" {
+			if file == "docs/cluster/kubernetes-sidecar.md" {
 				text = regexp.MustCompile(`(?s)<<'EOF'\n(.*)\nEOF`).FindStringSubmatch(readPage(t).block(t, sidecarStep, 0))[1]
 			}
 			m := manifests{}

@@ -115,7 +115,7 @@ func TestBlocksStopAtTheirFirstFailure(t *testing.T) {
 		packageReadme, "docs/cluster/backup.md", "docs/cluster/credentials.md", "docs/cluster/install.md", "docs/cluster/jwt.md",
 		"docs/cluster/members.md", "docs/cluster/migration.md", "docs/cluster/monitoring.md", "docs/cluster/one-to-three.md",
 		"docs/cluster/operations.md", "docs/cluster/proxy.md", "docs/cluster/security.md", "docs/cluster/total-loss.md",
-		"docs/cluster/upgrading.md", "docs/reference/security-reference.md",
+		"docs/cluster/upgrading.md", "docs/cluster/migration-containers.md", "docs/reference/security-reference.md",
 	} {
 		for _, block := range shellBlocks(t, file) {
 			block = negation.ReplaceAllString(block, "")

@@ -136,7 +136,7 @@ func awaitLockWaiter(t *testing.T, term *terminal) {
 	})
 }
 
-// TestFailedRestoreOfAnImportStartsNoService pastes step 4 of docs/cluster/migration.md without the snapshot, as intended, and then
+// TestFailedRestoreOfAnImportStartsNoService pastes step 8 of docs/cluster/migration.md without the snapshot, as intended, and then
 // over existing data, as after a rehearsal.
 func TestFailedRestoreOfAnImportStartsNoService(t *testing.T) {
 	t.Parallel()
