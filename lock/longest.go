@@ -98,9 +98,10 @@ func (l *Locker) rank(t *znode.Tree, order Order, dir *znode.Node) (rank int64, 
 			return first.Stat().Ctime, true
 		}
 	case LongestHold, LongestHoldOfAll:
-		// A TTL znode is an expired holder in its lock-delay.
-		if first := dir.QueueHead(); first != nil && first.Kind() != znode.TTL && (all || !isOpenEnded(t, first)) {
-			return l.holdStart(first), true
+		for first := range dir.Holders() {
+			if first.Kind() != znode.TTL { // else it is an expired holder in its lock-delay
+				return l.holdStart(first), all || !isOpenEnded(t, first)
+			}
 		}
 	case LongestQueue:
 		waiting := dir.QueueLen() - dir.NumHolders()

@@ -67,7 +67,7 @@ func (l *Locker) heldErrorFromOutcome(name string, out *znode.Outcome) error {
 		}
 		turns := 1
 		if n, ok := t.Get(r.Path); ok && n.Czxid() == r.Stat.Czxid {
-			e.Holder = l.DescribeHolder(t, n)
+			e.Holder = l.DescribeHolder(t, livingHolder(n))
 			e.Position, turns = dir.QueueLen(), turnsBefore(dir, dir.QueueLen())
 		}
 		e.ExpectedWait = l.expectedWait(dir, turns)
@@ -89,8 +89,8 @@ func (l *Locker) waitingError(a *acquisition) error {
 			e.ExpectedWait = l.expectedWait(n.Parent(), turnsAhead(n))
 		}
 		for first := range c.All(t) {
-			if first.Path() != c.Path {
-				e.Holder = l.DescribeHolder(t, first)
+			if holder := livingHolder(first); holder.Path() != c.Path {
+				e.Holder = l.DescribeHolder(t, holder)
 			}
 			return
 		}

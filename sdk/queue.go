@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
@@ -70,10 +71,11 @@ type Queue struct {
 
 // Holder returns the first holder of the lock, or false if no client holds it.
 func (q *Queue) Holder() (Contender, bool) {
-	if len(q.Contenders) == 0 || !q.Contenders[0].Holds {
+	i := slices.IndexFunc(q.Contenders, func(c Contender) bool { return c.Holds }) // a reader in its lock-delay may be ahead
+	if i < 0 {
 		return Contender{}, false
 	}
-	return q.Contenders[0], true
+	return q.Contenders[i], true
 }
 
 // A Wait describes a wait for a lock.

@@ -70,6 +70,16 @@ func (f *accountFields) bind(fs *pflag.FlagSet) {
 
 func accountPath(name string) string { return "/v1/accounts/" + url.PathEscape(name) }
 
+// accountArg requires the name of an account. The member checks the name, except one that would lead to another path.
+func accountArg(example string) cobra.PositionalArgs {
+	return cobra.MatchAll(oneArg("name the account", example), func(_ *cobra.Command, args []string) error {
+		if strings.Contains(args[0], "/") || strings.Trim(args[0], ".") == "" {
+			return fmt.Errorf("%q is not the name of an account; use letters, digits, dots, dashes and underscores", args[0])
+		}
+		return nil
+	})
+}
+
 func newAccountCreate(a *app) *cobra.Command {
 	var f accountFields
 	var noSecret bool
@@ -81,7 +91,7 @@ func newAccountCreate(a *app) *cobra.Command {
 		Example: "  umask 077\n" +
 			"  lockkeeper account create billing --role user --names orders,stock > new.secret && mv new.secret billing.secret\n" +
 			"  lockkeeper account create oncall --role operator --names '*' --certificate CN=oncall --no-secret",
-		Args: oneArg("name the account", "billing --role user --names orders"),
+		Args: accountArg("billing --role user --names orders"),
 	}
 	f.bind(cmd.Flags())
 	cmd.Flags().BoolVar(&noSecret, "no-secret", false, "do not create a secret; for clients that authenticate with certificates or JWTs")
@@ -182,7 +192,7 @@ func newAccountSet(a *app) *cobra.Command {
 		Short:   "Change an account",
 		Long:    "Set changes only the fields whose flags you pass. The change applies to each client's next request.",
 		Example: "  lockkeeper account set billing --role operator",
-		Args:    oneArg("name the account", "billing --role operator"),
+		Args:    accountArg("billing --role operator"),
 	}
 	f.bind(cmd.Flags())
 	return clientCommand(a, cmd, func(ctx context.Context, _ *clientConfig, c *restclient.Client, args []string) error {
@@ -215,7 +225,7 @@ func newAccountRotate(a *app) *cobra.Command {
 		Use:     "rotate NAME",
 		Short:   "Create and print a new secret; the old ones expire later",
 		Example: "  umask 077\n  lockkeeper account rotate billing --grace 1h > new.secret && mv new.secret billing.secret",
-		Args:    oneArg("name the account", "billing"),
+		Args:    accountArg("billing"),
 	}
 	cmd.Flags().DurationVar(&grace, "grace", 24*time.Hour, "how long the old secrets stay valid")
 	cmd.Flags().DurationVar(&expires, "expires", 0, "how long the new secret is valid; 0 means no limit")
@@ -230,7 +240,7 @@ func newAccountRemove(a *app) *cobra.Command {
 		Short: "Remove an account",
 		Long: "Members reject the account's clients from then on. The account's sessions expire, which releases their\n" +
 			"locks.",
-		Args: oneArg("name the account", "billing"),
+		Args: accountArg("billing"),
 	}
 	return clientCommand(a, cmd, func(ctx context.Context, _ *clientConfig, c *restclient.Client, args []string) error {
 		return c.Do(ctx, http.MethodDelete, accountPath(args[0]), nil, nil, &struct{}{})

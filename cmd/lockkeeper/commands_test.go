@@ -205,7 +205,8 @@ func TestCompleteLocks(t *testing.T) {
 func TestInspectShowsALockDelay(t *testing.T) {
 	for state, want := range map[string]string{"held": "held", "": "held", "resting": "lock-delay"} {
 		var out strings.Builder
-		if err := printLock(&out, &lockView{Name: "x", Holder: &queueEntry{State: state}}, time.Now()); err != nil {
+		l := &lockView{Name: "x", lockHolders: lockHolders{Holder: &queueEntry{State: state}}}
+		if err := printLock(&out, l, time.Now()); err != nil {
 			t.Fatal(err)
 		}
 		if !regexp.MustCompile(`(?ms)^state: +` + want + `.*^holder: +no session$`).MatchString(out.String()) {

@@ -20,12 +20,9 @@ import (
 
 // A lockView is the response of GET /v1/locks/{name}.
 type lockView struct {
+	lockHolders
 	Name    string       `json:"name"`
-	Holder  *queueEntry  `json:"holder"`  // the first, if several readers hold the lock
-	Holders []queueEntry `json:"holders"` // all readers, if there are several; may be truncated
-	Waiters []queueEntry `json:"waiters"`
-	Total   int          `json:"contenders"` // number of all holders and waiters; Waiters may be truncated
-	Waiting int          `json:"waiting"`    // number of all waiters
+	Waiters []queueEntry `json:"waiters"` // may be truncated
 
 	Job *job.Status `json:"job"` // nil: the name is no scheduled job
 
@@ -35,8 +32,8 @@ type lockView struct {
 // row returns the lock's line in the output of 'lockkeeper locks'.
 func (l *lockView) row(now time.Time) string {
 	cells := []string{terminal.Printable(l.Name), "-", "-", "-", fmt.Sprint(l.Waiting), "-"}
-	if h := l.Holder; h != nil {
-		cells[1], cells[2], cells[3], cells[5] = h.holderText(now), h.heldForCell(now), fmt.Sprint(h.Token), terminal.Printable(h.Reason)
+	if h := l.livingHolder(); h != nil {
+		cells[1], cells[2], cells[3], cells[5] = l.holdersText(now), h.heldForCell(now), fmt.Sprint(h.Token), terminal.Printable(h.Reason)
 	}
 	return strings.Join(cells, "\t")
 }
@@ -132,15 +129,18 @@ func getLock(ctx context.Context, c *restclient.Client, name string) (json.RawMe
 func printLock(w io.Writer, l *lockView, now time.Time) error {
 	table := terminal.NewTable(w)
 	fmt.Fprintf(table, "lock:\t%s\n", terminal.Printable(l.Name))
-	if l.Holder == nil {
+	h := l.livingHolder()
+	if h == nil {
 		fmt.Fprintf(table, "state:\tfree\n")
 	} else {
-		h := l.Holder
 		state := "held"
 		if h.State == "resting" {
 			state = "lock-delay: the holder's session has expired"
 		}
 		fmt.Fprintf(table, "state:\t%s\n", state)
+		if count := l.holderCount(); count > 1 {
+			fmt.Fprintf(table, "readers:\t%d\n", count)
+		}
 		fmt.Fprintf(table, "holder:\t%s\n", h.who())
 		if h.Reservation {
 			fmt.Fprintf(table, "reservation:\t%s\n", h.reservationText())
@@ -160,18 +160,18 @@ func printLock(w io.Writer, l *lockView, now time.Time) error {
 	}
 	if len(l.Holders) > 1 {
 		fmt.Fprintln(table)
-		others := l.Holders[1:] // the first one is l.Holder
+		others := slices.DeleteFunc(slices.Clone(l.Holders), func(e queueEntry) bool { return e.Token == h.Token })
 		for i := range others {
 			h := &others[i]
 			if h.isDelayed() {
-				fmt.Fprintf(table, "lock-delay of:\t%s (until %s)\ttoken %d\n", h.who(), h.DelayedUntil.Format(time.RFC3339), h.Token)
+				fmt.Fprintf(table, "lock-delay of:\t%s (until %s)\ttoken %d\tblocks only writers\n", h.who(), h.DelayedUntil.Format(time.RFC3339), h.Token)
 				continue
 			}
 			address, keepAlive := h.clientCells()
 			fmt.Fprintf(table, "also held by:\t%s (for %s)\ttoken %d\tsession %s\taddress %s\tlast keepalive %s\n",
 				h.who(), h.heldFor(now), h.Token, terminal.Printable(h.Session), address, keepAlive)
 		}
-		terminal.PrintOmitted(table, l.Total-l.Waiting-len(l.Holders))
+		terminal.PrintOmitted(table, l.Contenders-l.Waiting-len(l.Holders))
 		printWhyUnknown(table, others)
 	}
 	if l.Job != nil {

@@ -18,17 +18,17 @@ type nameUse struct {
 	State string      `json:"state"`
 	Match *queueEntry `json:"match"` // the first holder or waiter that matches --owner
 
-	Holder  *queueEntry `json:"holder"`  // of a lock
-	Leader  *candidate  `json:"leader"`  // of an election
-	Waiting int         `json:"waiting"` // for a lock or a semaphore
-	Total   int         `json:"total"`   // candidates of an election, or participants of a double barrier
-	Limit   int         `json:"limit"`   // of a semaphore; 0: none set
-	InUse   int         `json:"in_use"`  // permits of a semaphore
-	Owner   string      `json:"owner"`   // that closed a barrier
-	Since   time.Time   `json:"since"`   // when a barrier was closed
-	Count   int         `json:"count"`   // participants that open a double barrier; 0: unknown
-	Highest int64       `json:"highest"` // token of a fence
-	Summary string      `json:"summary"` // of a job
+	lockHolders
+
+	Leader  *candidate `json:"leader"`  // of an election
+	Total   int        `json:"total"`   // candidates of an election, or participants of a double barrier
+	Limit   int        `json:"limit"`   // of a semaphore; 0: none set
+	InUse   int        `json:"in_use"`  // permits of a semaphore
+	Owner   string     `json:"owner"`   // that closed a barrier
+	Since   time.Time  `json:"since"`   // when a barrier was closed
+	Count   int        `json:"count"`   // participants that open a double barrier; 0: unknown
+	Highest int64      `json:"highest"` // token of a fence
+	Summary string     `json:"summary"` // of a job
 
 	Candidates []candidate `json:"candidates"` // of an election: only its former leader, during a lock-delay
 }
@@ -39,11 +39,13 @@ func (u *nameUse) kindText() string {
 
 // summary describes the state in a few words.
 func (u *nameUse) summary(now time.Time) string {
-	switch {
-	case u.Holder != nil && u.State == "resting":
-		return fmt.Sprintf("lock-delay after %s, %d waiting", u.Holder.who(), u.Waiting)
-	case u.Holder != nil:
-		return fmt.Sprintf("held by %s for %s, %d waiting", u.Holder.holderText(now), u.Holder.heldFor(now), u.Waiting)
+	switch holder := u.livingHolder(); {
+	case holder != nil && !holder.isDelayed():
+		return fmt.Sprintf("held by %s for %s, %d waiting", u.holdersText(now), holder.heldFor(now), u.Waiting)
+	case holder != nil && u.holderCount() > 0:
+		return fmt.Sprintf("held by %s, %d waiting", u.holdersText(now), u.Waiting)
+	case holder != nil:
+		return fmt.Sprintf("lock-delay after %s, %d waiting", holder.who(), u.Waiting)
 	case len(u.Candidates) > 0 && u.Candidates[0].State == "resting":
 		return fmt.Sprintf("lock-delay after %s, %d waiting", u.Candidates[0].who(), u.Total-1)
 	case u.Leader != nil:

@@ -50,6 +50,8 @@ tags:
 
       All waiters wait, whatever their protocol, but a reader's lock-delay blocks only writers. During the delay, the
       lock's `state` is `resting`. The delay ends at `holder.rests_until`, or with a forced release.
+      Among several readers, `state` and `holder` describe the first one. The others may still hold the lock: `readers`
+      counts them, and `first_reader` is the first of them.
 
       Only expiry starts the delay, so the failover after a crash takes that much longer. There is no delay after a
       release, or when the session is closed.
