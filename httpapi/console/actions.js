@@ -1,6 +1,7 @@
 // Buttons and dialogs for requests that change something.
 import { useLayoutEffect, useRef, useState } from './vendor/hooks.js'
 import { ApiError, forceClose, get, may, pathOf, request, shared } from './api.js'
+import { count } from './format.js'
 import { Client } from './liveness.js'
 import { html, nameOf, Problem, reveal } from './parts.js'
 import { canChange, service } from './service.js'
@@ -105,11 +106,19 @@ function wordsFor(kind, name, client, isShared) {
   return { title: 'Release by force', relation: 'is held by:', ended, result: isShared ? ended : `${name} was released. ${who} has lost it.` }
 }
 
+/** What follows from the end of a client's hold, by the current queue. ended is the sentence for a hold that has ended. */
+function Consequence({ client, queue: { holders, waiters: [next], waiting }, isShared, ended }) {
+  if (!holders.some(c => c?.token === client.token)) return html`<p class="stale" role="alert">! <bdi>${ended}</bdi> This request would affect no other client.</p>`
+  return html`<p>${next ? html`<strong><bdi>${nameOf(next)}</bdi></strong> ${isShared ? 'is first in the queue' : 'gets it next'}.`
+    : `${waiting ? count(waiting, 'client waits', 'clients wait') : 'Nobody waits'} for it.`}${' '}
+    Make sure that the holder has stopped. If it still works, only a check of tokens stops its writes.</p>`
+}
+
 /**
  * The dialog that ends a hold or a wait by force. It sends the token that the page showed when the dialog was opened, so a
  * later holder keeps the lock.
  */
-export function ForceRelease({ kind, name, client, next, reload, close }) {
+export function ForceRelease({ kind, name, client, queue, reload, close }) {
   const [seen] = useState(client) // updates of the view below do not change the dialog
   const holds = seen.state !== 'waiting'
   const who = nameOf(seen)
@@ -142,8 +151,7 @@ export function ForceRelease({ kind, name, client, next, reload, close }) {
   return html`<${Dialog} danger live title=${title} subject=${name} button=${button} submit=${submit} close=${close}>
     <p><bdi class="name">${name}</bdi> ${relation}</p>
     <${Client} brief warns=${holds} client=${seen} />
-    ${holds && html`<p>${next ? html`<strong><bdi>${nameOf(next)}</bdi></strong> ${isShared ? 'is first in the queue' : 'gets it next'}.` : 'Nobody waits for it.'}${' '}
-      Make sure that the holder has stopped. If it still works, only a check of tokens stops its writes.</p>`}
+    ${holds && html`<${Consequence} client=${seen} queue=${queue} isShared=${isShared} ended=${ended} />`}
     ${unaware && html`<p><strong>A ZooKeeper client does not notice this.</strong> It continues as the ${kind === 'elections' ? 'leader' : 'holder'} until its session ends.</p>
       <label class="choice"><input type="checkbox" name="closeSession" /> <span>Also close its session <span class="quiet">with all its other locks and ephemeral znodes</span></span></label>`}
     <label>Reason <span class="quiet">for the log and for the holder</span>

@@ -1,12 +1,16 @@
 // Whether a client is alive: its address, the age of its last keepalive, and the time until its session expires.
-import { get } from './api.js'
-import { age, duration, protocol, seconds } from './format.js'
+import { get, optional, pathOf } from './api.js'
+import { age, count, duration, protocol, seconds } from './format.js'
 import { useLoad } from './live.js'
+import { hasDelay, holderCount, holdersOf, livingHolder } from './lockdelay.js'
 import { Clock, Details, html, readsSessions, Who } from './parts.js'
 import { service } from './service.js'
 
 /** Keepalives cause no events, so views that show them load the session this often. In milliseconds. */
 export const livenessInterval = 2000
+
+/** Returns the time until the next load of locks or elections, if one of them has a lock-delay. */
+export const delayInterval = items => items.some(hasDelay) ? livenessInterval : undefined
 
 /** Returns a time in milliseconds as a text. Below 10 seconds it has tenths. */
 const precise = ms => ms < 9950 ? `${(Math.max(0, ms) / 1000).toFixed(1)}s` : duration(Math.round(ms / 1000))
@@ -24,18 +28,62 @@ const isLate = session => !isReservation(session) && (session.keepalive_age_ms ?
 
 const lateBadge = html` <span class="badge warn">late</span>`
 
+const lateNotices = () => service.get().notices.filter(n => n.kind === 'keepalive_late' && !n.ended)
+
 /**
- * A client in a list, marked if a notice reports its keepalives as late. A notice about several sessions has only one id,
- * and the names that they hold. holds is the name that the client holds, if any. An expired holder is marked with its lock-delay.
+ * Whether a client is late: by its session or, if that is not loaded, by a notice. A notice about several sessions has only
+ * one id, and the names that they hold. So it also identifies a client that holds one of these names alone.
  */
-export function Listed({ client, holds, inSentence }) {
+function isLateClient(client, session, holdsAlone) {
+  if (session) return isLate(session)
+  return !!client.session && lateNotices().some(n =>
+    n.session === client.session || n.names?.includes(holdsAlone) && Date.parse(client.since) < Date.parse(n.since))
+}
+
+const mostSessions = 100 // each needs a request
+
+/** Returns the sessions of the first clients by their ids, as far as the account may read them. */
+export async function loadSessions(clients) {
+  const ids = readsSessions() ? [...new Set(clients.map(c => c.session).filter(Boolean))].slice(0, mostSessions) : []
+  return Object.fromEntries(await Promise.all(ids.map(async id => [id, await optional(get(`sessions/${id}`))])))
+}
+
+/** The late ones among the holders of a lock or semaphore. Lists do not have all holders, so this part loads them. */
+function LateHolders({ kind, name }) {
+  const load = async () => {
+    const holders = holdersOf(await get(`${pathOf(kind, name)}?limit=1000`))
+    const sessions = await loadSessions(holders)
+    return holders.filter(c => isLateClient(c, sessions[c.session]))
+  }
+  const late = useLoad(load, [kind, name], () => false, livenessInterval).data || []
+  return late.length > 0 && html`, of which <${Who} inSentence client=${late[0]} />${late.length > 1 ? ` and ${late.length - 1} more are` : ' is'}${lateBadge}`
+}
+
+/** The continuation of a text such as "3 readers", if a notice reports that some of these holders are late. */
+export const lateAmong = (kind, name) => lateNotices().some(n => n.names?.includes(name)) && html`<${LateHolders} kind=${kind} name=${name} />`
+
+/** The holder of a lock in a list, or the number of its readers. */
+export function HeldBy({ lock, inSentence }) {
+  const holder = livingHolder(lock), holders = holderCount(lock)
+  if (holders > 1 || holders === 1 && holder.state === 'resting') return html`${count(holders, 'reader')}${lateAmong('locks', lock.name)}`
+  // A notice with the lock's name may be about a reader that has left since.
+  return html`<${Listed} client=${holder} holds=${holder?.mode === 'read' ? undefined : lock.name} inSentence=${inSentence} />`
+}
+
+/** A client in a list, marked if it is late, or in its lock-delay. holds is a name that it holds alone, if any. */
+export function Listed({ client, session, holds, inSentence }) {
   if (!client) return 'nobody'
   const who = html`<${Who} client=${client} inSentence=${inSentence} />`
   if (client.state === 'resting') return html`<span class="badge warn">lock-delay</span> after ${who} <span class="quiet">(until <${Clock} time=${client.rests_until} />)</span>`
   if (client.reservation) return html`${who} <span class="quiet">(reservation${reservedUntil(client)})</span>`
-  const concerns = n => n.session === client.session || n.names?.includes(holds) && Date.parse(client.since) < Date.parse(n.since)
-  const late = service.get().notices.some(n => n.kind === 'keepalive_late' && !n.ended && concerns(n))
-  return html`${who}${late && lateBadge}`
+  return html`${who}${isLateClient(client, session, holds) && lateBadge}`
+}
+
+/** Returns the age of a session's last keepalive, for a table. */
+export function keepaliveCell(session) {
+  if (!session || isReservation(session)) return '–'
+  const { keepalive_age_ms: age, silent_ms: silent } = session
+  return age !== undefined ? `${precise(age)} ago` : silent !== undefined ? `over ${precise(silent)} ago` : 'unknown'
 }
 
 const unknown = reason => html`<span class="quiet">unknown. <bdi>${reason.replace(/^./, first => first.toUpperCase())}</bdi></span>`

@@ -12,6 +12,20 @@ export function DelayLeft({ client }) {
   return html`<strong>${duration(-age(client.rests_until))}</strong>`
 }
 
+const isDelayed = client => client?.state === 'resting'
+
+/** Returns the holders of a lock or semaphore that a response lists, including those in their lock-delay. */
+export const holdersOf = ({ holder, holders }) => holders || (holder ? [holder] : [])
+
+/** Returns the first client that holds a lock. If the response has none, it returns the expired holder, if any. */
+export const livingHolder = lock => holdersOf(lock).find(c => !isDelayed(c)) || lock.first_reader || lock.holder
+
+/** Returns the number of clients that hold a lock. Behind a proxy, an older member may respond, which does not count readers. */
+export const holderCount = lock => lock.readers ?? lock.contenders - lock.waiting - holdersOf(lock).filter(isDelayed).length
+
+/** Whether a lock or an election has a lock-delay. Its end causes no event, so a view that shows one must poll. */
+export const hasDelay = item => [...holdersOf(item), ...item.candidates || [], item.match].some(isDelayed)
+
 /** @typedef {{leader?: object, total: number, candidates: {state: string}[]}} Election */
 
 /**

@@ -2,8 +2,9 @@
 import { useLayoutEffect, useRef, useState } from './vendor/hooks.js'
 import { askForLogin, get, loginNeeded, me, request, shared } from './api.js'
 import { forgetOutcome } from './actions.js'
+import { useSecond } from './live.js'
 import { Heading, html, Problem, reveal } from './parts.js'
-import { showsSecret } from './secrets.js'
+import { secrets, tabWithSecret } from './secrets.js'
 import { service } from './service.js'
 
 /** The problem of a logout that has removed the cookie, but may not have ended the login at the members. */
@@ -66,8 +67,9 @@ export function Identity() {
   const [error, setError] = useState()
   const identity = me.use()
   const logout = async () => {
-    if (showsSecret()) { // removing it could lose the only copy, and leaving it would give it to the browser's next user
-      return setError({ message: 'You are still logged in, because the page shows a new secret.', fix: 'Copy and hide the secret, and log out again.' })
+    const tab = await tabWithSecret()
+    if (tab) { // removing it could lose the only copy, and leaving it would give it to the browser's next user
+      return setError({ message: `You are still logged in, because ${tab} shows a new secret.`, fix: 'Copy and hide the secret, and log out again.', tab })
     }
     setError(undefined)
     try {
@@ -83,6 +85,9 @@ export function Identity() {
   }
   const account = identity?.accounts[0]
   useLayoutEffect(() => setError(undefined), [account?.account])
+  useLayoutEffect(() => { // the refusal ends with its cause
+    if (error?.tab) tabWithSecret().then(tab => tab === error.tab || setError(shown => shown === error ? undefined : shown))
+  }, [secrets.use(), useSecond()])
   if (!identity || identity.open) return null
   if (!account) return html`<span>No account (${identity.role}) <button type="button" onClick=${askForLogin}>Log in</button></span>`
   return html`<span><bdi>${account.account}</bdi> (${identity.role}) <button type="button" onClick=${logout}>Log out</button></span>

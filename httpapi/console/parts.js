@@ -60,7 +60,7 @@ export const LockLink = ({ name, view = 'lock' }) => html`<a href=${link(view, n
 /** Links to locks. */
 export const Names = ({ names = [] }) => names.slice(0, 5).map(name => html`<span key=${name}> · <${LockLink} name=${name} /></span>`)
 
-const mainRows = ['reason', 'address', 'keepalive', 'renewal']
+const mainRows = ['reason', 'address', 'keepalive', 'renewal', 'value']
 
 /** A description list of rows [name, value]. It leaves out rows without a value. */
 export const Rows = ({ rows }) => html`<dl>${rows.map(([key, value], i) => value ? html`<div key=${i} class=${!mainRows.includes(key) && 'minor'}><dt><bdi>${key}</bdi></dt><dd>${value}</dd></div>` : null)}</dl>`
@@ -131,6 +131,7 @@ export function Table({ items, total, noun, isPart = items.length < total, capti
     rows = [...kept, ...rows.filter(r => !known.has(r.key))]
   }
   shown.current = rows
+  if (!rows.length && total > 0) return html`<p>${count(total, noun)}.</p>` // the response had no room for them
   if (!rows.length) return empty ? html`<p class="quiet">${empty}</p>` : null
   return html`<div class="scroll"><table>
     <caption class=${!isPart && 'heard'}>${caption}</caption>

@@ -13,6 +13,12 @@ const roles = { viewer: 'reads', user: 'also takes locks', operator: 'also relea
 const textOf = names => (names || []).join(', ')
 const listOf = text => text.split(',').map(name => name.trim()).filter(Boolean) // names may contain spaces
 
+/** Returns the path of an account. The member checks its name, except one that would lead to another path. */
+function path(name) {
+  if (!/\/|^\.+$/.test(name)) return `accounts/${encodeURIComponent(name)}`
+  throw new ApiError(400, { detail: `“${name}” is not the name of an account`, fix: 'use up to 64 letters, digits, dots, dashes and underscores' })
+}
+
 function expiry({ expires }) {
   if (!expires) return 'never expires'
   const left = -age(expires)
@@ -41,7 +47,6 @@ export function Accounts() {
   const loaded = useLoad(() => get('accounts'), [], () => false)
   const accounts = loaded.data?.accounts
   const close = () => setDialog(undefined)
-  const path = name => `accounts/${encodeURIComponent(name)}`
   const unchanged = account => ({ 'If-Match': `"${account.version}"` })
   // The dialog shows an earlier version of the account. This request may have changed it: after a broken connection, browsers
   // and proxies repeat a request by themselves.

@@ -4,7 +4,7 @@ import { count, link } from '../format.js'
 import { useLoad } from '../live.js'
 import { Age, Folded, HeldFor, html, Loading, NameHeading, nameOf, Table, unknownStart, useAnnounced, Who } from '../parts.js'
 import { Action, ForceRelease } from '../actions.js'
-import { Client, Listed, livenessInterval } from '../liveness.js'
+import { Client, delayInterval, Listed } from '../liveness.js'
 import { DelayLeft, formerLeader, waitingIn } from '../lockdelay.js'
 import { History, loadQueue } from './lock.js'
 
@@ -14,7 +14,7 @@ const valueOf = ({ owner, value }) => owner?.trim() && value && value !== owner 
 export function Election({ name }) {
   const [releasing, setReleasing] = useState()
   const loaded = useLoad(() => loadQueue('elections', name, 101), [], change => change.names.includes(name), // with the leader
-    ([election]) => formerLeader(election) && livenessInterval) // the end of a lock-delay causes no event
+    ([election]) => delayInterval([election]))
   const [election, history] = loaded.data || []
   const leader = election?.leader
   useAnnounced(election && (leader?.token || 0), () => leader ? `${nameOf(leader)} leads ${name} now.` : `${name} has no leader.`)
@@ -39,5 +39,5 @@ export function Election({ name }) {
       </section>
       <${History} history=${history} />
       <p class="quiet">Locks use the same queue: <a href=${link('lock', name)}>show it as a lock</a>.</p>`}
-    ${releasing && html`<${ForceRelease} kind="elections" name=${name} client=${releasing} next=${candidates[0]} reload=${loaded.reload} close=${() => setReleasing(undefined)} />`}`
+    ${releasing && html`<${ForceRelease} kind="elections" name=${name} client=${releasing} queue=${{ holders: [leader || former], waiters: candidates, waiting }} reload=${loaded.reload} close=${() => setReleasing(undefined)} />`}`
 }

@@ -3,6 +3,7 @@ import { useEffect } from '../vendor/hooks.js'
 import { get, optional } from '../api.js'
 import { count, link } from '../format.js'
 import { useLoad } from '../live.js'
+import { delayInterval } from '../liveness.js'
 import { Heading, html, Loading } from '../parts.js'
 import { JobTable, loadJobs } from './jobs.js'
 import { Entries, lists, viewOf } from './lists.js'
@@ -51,7 +52,7 @@ function JobResults({ title, page, all }) {
 }
 
 export function Find({ name: text }) {
-  const loaded = useLoad(() => load(text), [], () => false)
+  const loaded = useLoad(() => load(text), [], () => false, data => delayInterval([...data.byName.names, ...data.byOwner.names]))
   const { exact, session, byName, byOwner, jobs, jobsByHost } = loaded.data || {}
   const only = loaded.data ? onlyResult(text, loaded.data) : ''
   useEffect(() => { if (only) location.replace(only) }, [only])

@@ -3,8 +3,8 @@ import { get, me } from '../api.js'
 import { count, link, number } from '../format.js'
 import { useLoad } from '../live.js'
 import { Age, Heading, HeldFor, html, Loading, LockLink, Table } from '../parts.js'
-import { Listed } from '../liveness.js'
-import { formerLeader, waitingIn } from '../lockdelay.js'
+import { delayInterval, HeldBy, lateAmong, Listed } from '../liveness.js'
+import { formerLeader, holderCount, livingHolder, waitingIn } from '../lockdelay.js'
 import { readsAllNames } from '../service.js'
 
 const pageSize = 100
@@ -21,6 +21,7 @@ const named = (client, holds) => html`<${Listed} inSentence client=${client} hol
 const age = since => html`<${Age} since=${since} />`
 const heldFor = client => html`<${HeldFor} client=${client} />`
 export const permitsInUse = s => `${number(s.in_use)} of ${count(s.limit, 'permit')}`
+export const permitHolders = s => html`${count(s.holding, 'client')}${lateAmong('semaphores', s.name)}`
 const participants = b => `${number(b.total)}${b.count ? ` of ${number(b.count)}` : ''}`
 
 /** Returns the view that shows an entry of /v1/names. A fence has the name of its lock. */
@@ -28,9 +29,9 @@ export const viewOf = kind => ({ double_barrier: 'barrier', fence: 'lock' })[kin
 
 /** The state of an entry of /v1/names, in a few words. */
 const states = {
-  lock: l => html`${l.holder ? html`${l.state !== 'resting' && 'held by '}${named(l.holder, l.name)}` : 'free'}${l.waiting > 0 && ` (${number(l.waiting)} waiting)`}`,
+  lock: l => html`${l.holder ? html`${holderCount(l) > 0 && 'held by '}<${HeldBy} inSentence lock=${l} />` : 'free'}${l.waiting > 0 && ` (${number(l.waiting)} waiting)`}`,
   election: e => e.leader ? html`led by ${named(e.leader, e.name)}` : formerLeader(e) ? named(formerLeader(e)) : 'no leader',
-  semaphore: s => `${permitsInUse(s)} in use${s.waiting ? ` (${number(s.waiting)} waiting)` : ''}`,
+  semaphore: s => html`${permitsInUse(s)} in use by ${permitHolders(s)}${s.waiting > 0 && ` (${number(s.waiting)} waiting)`}`,
   barrier: b => html`closed${b.owner && html` by ${named(b)}`}`,
   double_barrier: b => `${b.state}, ${participants(b)} entered`,
   fence: f => `highest token ${f.highest}`,
@@ -44,11 +45,11 @@ export const lists = {
   locks: {
     title: 'Locks', noun: 'lock', kind: 'lock', head: [['Held by'], ['Held for', 'time'], ['Waiting', 'time']],
     note: 'Elections are in this list, too: they use the same queues.',
-    cells: l => [who(l.holder, l.name), heldFor(l.holder), number(l.waiting)],
+    cells: l => [html`<${HeldBy} lock=${l} />`, heldFor(livingHolder(l)), number(l.waiting)],
   },
   semaphores: {
-    title: 'Semaphores', noun: 'semaphore', kind: 'semaphore', head: [['Permits in use', 'time'], ['Holders', 'time wide'], ['Waiting', 'time']],
-    cells: s => [`${number(s.in_use)} of ${number(s.limit)}`, number(s.holding), number(s.waiting)],
+    title: 'Semaphores', noun: 'semaphore', kind: 'semaphore', head: [['Permits in use', 'time'], ['Held by', 'wide'], ['Waiting', 'time']],
+    cells: s => [`${number(s.in_use)} of ${number(s.limit)}`, permitHolders(s), number(s.waiting)],
   },
   elections: {
     title: 'Elections', noun: 'election', kind: 'election', head: [['Leader'], ['Leads for', 'time'], ['Waiting', 'time']],
@@ -117,8 +118,10 @@ export function List({ view, name: prefix, query }) {
   const limit = Number(query.limit) || pageSize
   const parameters = new URLSearchParams(Object.entries({ prefix, contains, owner, after, order, limit: String(limit) }).filter(([, v]) => v))
   const isListed = name => name.startsWith(prefix) && name.toLowerCase().includes(contains.toLowerCase())
-  const loaded = useLoad(() => get(`${view}?${parameters}`), [String(parameters)], change => !list.polls && change.names.some(isListed), list.polls ? 5000 : undefined)
-  const items = loaded.data?.[view.replace('-', '_')] || []
+  const itemsOf = page => page?.[view.replace('-', '_')] || []
+  const loaded = useLoad(() => get(`${view}?${parameters}`), [String(parameters)], change => !list.polls && change.names.some(isListed),
+    list.polls ? 5000 : page => delayInterval(itemsOf(page)))
+  const items = itemsOf(loaded.data)
   const next = loaded.data?.next
   const here = changes => link(view, prefix, { contains, owner, order, ...changes })
   const isCut = loaded.data?.more // a sorted list has no next page

@@ -3,10 +3,10 @@ import { useState } from '../vendor/hooks.js'
 import { get, optional, pathOf } from '../api.js'
 import { count, duration, link, protocol, seconds } from '../format.js'
 import { useLoad, useSecond } from '../live.js'
-import { Age, Clock, Folded, HeldFor, html, Loading, LockLink, NameHeading, nameOf, Table, unknownStart, useAnnounced, Who } from '../parts.js'
+import { Age, Clock, Folded, HeldFor, html, Loading, LockLink, NameHeading, nameOf, readsSessions, Table, unknownStart, useAnnounced, Who } from '../parts.js'
 import { Action, ForceRelease } from '../actions.js'
-import { Client, Listed, livenessInterval, reservedUntil } from '../liveness.js'
-import { DelayLeft } from '../lockdelay.js'
+import { Client, keepaliveCell, Listed, livenessInterval, loadSessions, reservedUntil } from '../liveness.js'
+import { DelayLeft, hasDelay, holderCount, holdersOf, livingHolder } from '../lockdelay.js'
 import { isOfJobs, Notices, service } from '../service.js'
 import { Timeline } from '../timeline.js'
 import { hasFailed, JobFailure, LastRun, loadJobs } from './jobs.js'
@@ -22,7 +22,11 @@ export const loadQueue = (kind, name, limit, events = listedEvents) =>
 
 /** Loads a lock, and what explains it. */
 async function load(name, limit) {
-  const [lock, history] = await loadQueue('locks', name, Math.min(limit + 1, mostRows), drawnEvents) // with the holder
+  const withHolders = holders => Math.min(holders + limit, mostRows) // the API's limit counts holders and waiters together
+  let [lock, history] = await loadQueue('locks', name, withHolders(1), drawnEvents)
+  if (lock.holders && lock.waiters.length < Math.min(lock.waiting, limit)) {
+    lock = await get(`${pathOf('locks', name)}?limit=${withHolders(lock.contenders - lock.waiting)}`)
+  }
   const [listed, others, blockers] = await Promise.all([
     lock.job || !lock.holder ? optional(loadJobs({ name })) : undefined, // a job that has never run is only in the list
     lock.holder ? undefined : sameName(name),
@@ -42,15 +46,18 @@ export function Lock({ name }) {
   const [limit, setLimit] = useState(firstRows)
   const [releasing, setReleasing] = useState()
   const loaded = useLoad(() => load(name, limit), [limit], change => change.names.includes(name),
-    ({ lock }) => lock.holder?.reservation || lock.state === 'resting' ? livenessInterval : undefined) // renewals and ends of lock-delays cause no events
+    ({ lock }) => lock.holder?.reservation || hasDelay(lock) ? livenessInterval : undefined) // renewals and ends of lock-delays cause no events
   const { lock, history, blockers, others, job } = loaded.data || {}
-  const holder = lock?.holder
+  const holder = lock && livingHolder(lock)
+  const holders = lock ? holdersOf(lock) : []
   const failed = job && (job.overdue || hasFailed(job))
   useAnnounced(lock && (holder?.token || 0), () => holder ? `${nameOf(holder)} holds ${name} now.` : `${name} is free now.`)
-  const notices = service.use().notices.filter(n => !isOfJobs(n) && n.names?.includes(name) || holder && n.session === holder.session)
+  const isOfLateHolder = n => n.kind === 'keepalive_late' && n.session && holders.some(c => c.session === n.session)
+  const notices = service.use().notices.filter(n => !isOfJobs(n) && n.names?.includes(name) || isOfLateHolder(n))
+  const off = !holder ? 'Nobody holds it' : lock.holders && 'Select one of the readers in their table'
   return html`
     <${NameHeading} name=${name} kind=${job && 'job'}>
-      ${lock && html`<${Action} kind=${failed && !holder ? 'danger wide' : 'danger'} off=${!holder && 'Nobody holds it'} onClick=${() => setReleasing(holder)}>${lock.state === 'resting' ? 'End the lock-delay…' : 'Force release…'}<//>`}
+      ${lock && html`<${Action} kind=${failed && !holder ? 'danger wide' : 'danger'} off=${off} onClick=${() => setReleasing(holder)}>${holder?.state === 'resting' ? 'End the lock-delay…' : 'Force release…'}<//>`}
     <//>
     <${Loading} ...${loaded} />
     ${lock && html`
@@ -64,30 +71,32 @@ export function Lock({ name }) {
       </section>`}
       ${job && html`<${LastRun} job=${job} />`}
       <div class="columns">
-        ${holder && html`<${Folded} title=${lock.state === 'resting' ? 'Former holder' : 'Holder'}><${Client} client=${holder} /><//>`}
+        ${holder && html`<${Folded} title=${holder.state === 'resting' ? 'Former holder' : lock.holders ? 'First reader' : 'Holder'}><${Client} client=${holder} /><//>`}
         <section class="queue">
-          ${lock.holders && html`<h2>Readers</h2><${Holders} total=${lock.holders.length} list=${lock.holders} release=${setReleasing} />`}
+          ${lock.holders && html`<h2>Readers</h2><${Holders} total=${lock.contenders - lock.waiting} list=${holders.slice(0, limit)} limit=${limit} setLimit=${setLimit} release=${setReleasing} />`}
           <${Queue} total=${lock.waiting} list=${lock.waiters} limit=${limit} setLimit=${setLimit} release=${setReleasing} />
-          <${Timeline} loadedAt=${loaded.at} history=${history} contenders=${[...lock.holders || (holder ? [holder] : []), ...lock.waiters.slice(0, firstRows)]} />
+          <${Timeline} loadedAt=${loaded.at} history=${history} contenders=${[...holders, ...lock.waiters.slice(0, firstRows)]} />
         </section>
         <${History} history=${history} />
       </div>
       ${!job && html`<p class="quiet">Elections use the same queue: <a href=${link('election', name)}>show it as an election</a>.</p>`}`}
-    ${releasing && html`<${ForceRelease} kind="locks" name=${name} client=${releasing} next=${lock.waiters[0]} reload=${loaded.reload} close=${() => setReleasing(undefined)} />`}`
+    ${releasing && html`<${ForceRelease} kind="locks" name=${name} client=${releasing} queue=${{ ...lock, holders }} reload=${loaded.reload} close=${() => setReleasing(undefined)} />`}`
 }
 
 /** The answer to most questions, in a sentence. */
 function Summary({ lock }) {
   useSecond()
-  const readers = (lock.holders || []).filter(c => c.state === 'held') // a reader in its lock-delay holds nothing
-  const holder = readers[0] || lock.holder
+  const holder = livingHolder(lock)
+  const others = holderCount(lock) - 1
   const first = lock.waiters[0]
   const resting = holder?.state === 'resting'
+  const expired = holdersOf(lock).filter(c => c.state === 'resting').sort((a, b) => Date.parse(a.rests_until) - Date.parse(b.rests_until)).at(-1)
   return html`<p class="summary">
     ${!holder && html`<span class="badge ok">free</span> Nobody holds it.`}
-    ${holder && resting && html`<span class="badge warn">lock-delay</span> The session of <${Who} inSentence client=${holder} /> expired. Nobody gets the lock for another <${DelayLeft} client=${holder} />.`}
-    ${holder && !resting && html`<span class="badge">${holder.reservation ? 'reservation' : 'held'}</span> <${Who} inSentence client=${holder} /> has held it for <strong><${HeldFor} client=${holder} /></strong>${readers.length > 1 && `, together with ${count(readers.length - 1, 'other reader')}`}.${unknownStart(holder)}`}
+    ${resting && html`<span class="badge warn">lock-delay</span>`}
+    ${holder && !resting && html`<span class="badge">${holder.reservation ? 'reservation' : 'held'}</span> <${Who} inSentence client=${holder} /> has held it for <strong><${HeldFor} client=${holder} /></strong>${others > 0 && `, together with ${count(others, 'other reader')}`}.${unknownStart(holder)}`}
     ${holder?.reservation && html` It is reserved<strong>${reservedUntil(holder) || ' until its TTL ends'}</strong>, unless it is renewed or released.`}
+    ${expired && html` The session of <${Who} inSentence client=${expired} /> expired. ${expired.mode === 'read' ? 'Its lock-delay blocks only writers,' : 'Nobody gets the lock'} for another <${DelayLeft} client=${expired} />.`}
     ${' '}${lock.waiting > 0 ? html`<strong>${count(lock.waiting, 'client waits', 'clients wait')}</strong>${first && html`, the first for <strong><${Age} since=${first.enqueued} /></strong>`}.` : holder && 'Nobody waits.'}
   </p>`
 }
@@ -106,14 +115,24 @@ export function Chain({ blockers }) {
 }
 
 /** The readers of a lock, or the holders of permits. */
-export const Holders = ({ total, list, release, permits }) => html`<${Table} total=${total} noun="holder" items=${list} keyOf=${c => c.token} empty="All permits are free."
-  head=${[['Holder'], ['Held for', 'time'], ...permits ? [['Permits', 'time']] : [], ['Protocol', 'word wide'], ['']]}
-  row=${c => [html`<${Listed} client=${c} />`, html`<${HeldFor} client=${c} />`, ...permits ? [c.permits || 1] : [], protocol(c.protocol),
-    html`<${Action} label=${`Release the ${permits ? 'permits' : 'hold'} of ${nameOf(c)}`} onClick=${() => release(c)}>Release…<//>`]} />`
+export function Holders({ total, list, limit, setLimit, release, permits }) {
+  const showsKeepalives = readsSessions()
+  const sessions = useLoad(() => loadSessions(list), [showsKeepalives], () => false, livenessInterval).data || {}
+  const head = [['Holder'], ['Held for', showsKeepalives ? 'time wide' : 'time'], ...showsKeepalives ? [['Keepalive', permits ? 'time wide' : 'time']] : [],
+    ...permits ? [['Permits', 'time']] : [], ['Protocol', 'word wide'], ['']]
+  return html`<${Table} total=${total} noun=${permits ? 'holder' : 'reader'} items=${list} keyOf=${c => c.token} head=${head} empty="All permits are free."
+      row=${c => [html`<${Listed} client=${c} session=${sessions[c.session]} />`, html`<${HeldFor} client=${c} />`,
+        ...showsKeepalives ? [keepaliveCell(sessions[c.session])] : [], ...permits ? [c.permits || 1] : [], protocol(c.protocol),
+        html`<${Action} label=${`Release the ${permits ? 'permits' : 'hold'} of ${nameOf(c)}`} onClick=${() => release(c)}>Release…<//>`]} />
+    ${list.length < total && html`<${More} limit=${limit} setLimit=${setLimit} />`}`
+}
+
+/** The button below a table that has only the first holders or waiters. */
+const More = ({ limit, setLimit }) => html`<p>${limit >= mostRows ? 'The API lists no more.'
+  : html`<button type="button" onClick=${() => setLimit(limit === firstRows ? 250 : mostRows)}>Show more</button>`}</p>`
 
 /** The clients that wait, in order. */
 export function Queue({ total, list, limit, setLimit, release, permits }) {
-  const more = limit < mostRows && list.length < total
   const head = [['Waiting client'], ['Waits for', 'time'], permits ? ['Permits', 'time'] : ['Expected', 'time wide'], ['Protocol', 'word wide'], ['']]
   const expected = c => c.expected_wait ? `${duration(Math.ceil(seconds(c.expected_wait)))} more` : '–'
   return html`<h2>Queue</h2>
@@ -121,7 +140,7 @@ export function Queue({ total, list, limit, setLimit, release, permits }) {
       row=${c => [html`<span class="queued"><span class="position">${c.position}</span> <span><${Listed} client=${c} />${c.mode === 'read' && ' (read)'}</span></span>`, html`<${Age} since=${c.enqueued} />`,
         permits ? c.permits || 1 : expected(c), protocol(c.protocol),
         html`<${Action} label=${`Remove ${nameOf(c)} from the queue`} onClick=${() => release(c)}>Remove…<//>`]} />
-    ${list.length < total && html`<p>${more ? html`<button type="button" onClick=${() => setLimit(limit === firstRows ? 250 : mostRows)}>Show more</button>` : 'The API lists no more.'}</p>`}`
+    ${list.length < total && html`<${More} limit=${limit} setLimit=${setLimit} />`}`
 }
 
 const eventTexts = {

@@ -3,16 +3,17 @@ import { get } from '../api.js'
 import { count, link, number } from '../format.js'
 import { useLoad } from '../live.js'
 import { Age, Heading, HeldFor, html, Loading, LockLink, Table, useAnnounced } from '../parts.js'
-import { Listed } from '../liveness.js'
+import { delayInterval, HeldBy, Listed } from '../liveness.js'
+import { livingHolder } from '../lockdelay.js'
 import { Rates } from '../rates.js'
 import { isOfMember, knowsMembers, Notices, readsAllNames, service, verdict } from '../service.js'
 import { JobCount } from './jobs.js'
-import { leftOut, permitsInUse } from './lists.js'
+import { leftOut, permitHolders, permitsInUse } from './lists.js'
 import { Chain } from './lock.js'
 
 const rows = 10
 
-const holder = lock => html`<${Listed} client=${lock.holder} holds=${lock.name} />`
+const holder = lock => html`<${HeldBy} lock=${lock} />`
 
 async function load() {
   const [locks, semaphores, held, deadlocks] = await Promise.all([
@@ -29,7 +30,7 @@ async function load() {
 
 export function Overview() {
   const s = service.use()
-  const loaded = useLoad(load, [])
+  const loaded = useLoad(load, [], undefined, data => delayInterval(data.waiting))
   const { waiting, cut, held, deadlocks } = loaded.data || {}
   const notices = s.notices.toSorted((a, b) => Number(!!a.ended) - Number(!!b.ended) || Number(isOfMember(b)) - Number(isOfMember(a)))
   const active = notices.filter(n => !n.ended).length
@@ -47,14 +48,14 @@ export function Overview() {
         <${Table} caption="Locks and semaphores with the client that has waited longest" items=${waiting} keyOf=${l => `${l.kind} ${l.name}`} empty="None."
           head=${[['Name'], ['Longest wait', 'time'], ['Held by'], ['First waiter', 'wide'], ['Waiting', 'time wide']]}
           row=${l => [html`<${LockLink} name=${l.name} view=${l.kind} />`, html`<${Age} since=${l.first_waiter?.enqueued} />`,
-            l.kind === 'lock' ? holder(l) : html`${count(l.holding, 'client')} <span class="quiet">(${permitsInUse(l)})</span>`,
+            l.kind === 'lock' ? holder(l) : html`${permitHolders(l)} <span class="quiet">(${permitsInUse(l)})</span>`,
             html`<${Listed} client=${l.first_waiter} />`, number(l.waiting)]} />
         ${cut.length > 0 && html`<p class="buttons pages">${cut.map(kind => html`<a key=${kind} href=${link(`${kind}s`, '', { order: 'waiting' })}>Show more ${kind}s</a>`)}</p>`}
       </section>
       <section><h2>Longest holds</h2>
         <${Table} caption="Locks that have had the same holder longest" items=${held} keyOf=${l => l.name} empty="None."
           head=${[['Lock'], ['Held for', 'time'], ['Held by'], ['Waiting', 'time']]}
-          row=${l => [html`<${LockLink} name=${l.name} />`, html`<${HeldFor} client=${l.holder} />`, holder(l), number(l.waiting)]} />
+          row=${l => [html`<${LockLink} name=${l.name} />`, html`<${HeldFor} client=${livingHolder(l)} />`, holder(l), number(l.waiting)]} />
         ${held.length === rows && html`<p><a href=${link('locks', '', { order: 'held' })}>Show more</a></p>`}
       </section>
       <p class="quiet">${leftOut}</p>`}`

@@ -190,7 +190,9 @@ func TestLogoutWithoutQuorumWarnsABrowserThatHasACertificate(t *testing.T) {
 func (p *tab) waitStopsReadingEvents() {
 	p.Helper()
 	p.until("the page has stopped asking for events", func() bool {
-		return evaluate[bool](p, `navigator.locks.query().then(l => { window.turns = l.held.length + l.pending.length }), window.turns === 0`)
+		return evaluate[bool](p, `navigator.locks.query().then(l => {
+			window.turns = [...l.held, ...l.pending].filter(lock => !lock.name.includes("secret")).length
+		}), window.turns === 0`)
 	})
 }
 

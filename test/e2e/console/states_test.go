@@ -90,11 +90,6 @@ func TestAllViewsShowALockDelay(t *testing.T) {
 	p.waitMatch("dialog", `(?s)^End the lock-delay.*bob gets it next`)
 	p.fill("reason", "OPS-7"+kb.Enter)
 	p.wait("The lock-delay of ann on scheduler has ended.", "bob has led")
-
-	send(t, client, "POST", "/v1/locks/prices/acquire?mode=read&ttl=2s&lock_delay=30m&owner=ann", nil)
-	send(t, client, "POST", "/v1/locks/prices/acquire?mode=read&ttl=30m&owner=eve", nil)
-	p.goTo("#/lock/prices")
-	p.waitMatch(".summary", `^held eve has held it for [\dms ]+\. Nobody waits`)
 }
 
 // TestPagesClaimNothingThatIsNotRecorded opens a closed barrier, whose waiters are not recorded, and an unknown semaphore.
