@@ -16,13 +16,13 @@ import (
 // Each client's program follows the manual's section, and keeps running during a raise and a cut of the limit.
 func TestChangeOfALimit(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile(filepath.Join(drivertest.Repository, "docs/concepts/concepts.md"))
+	page, err := os.ReadFile(filepath.Join(drivertest.Repository, "docs/reference/clients-reference.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	block := regexp.MustCompile("(?s)## Change a semaphore's limit\n.*?```sh\nlockkeeper (\\S+) encoders 8\n```").FindSubmatch(page)
+	block := regexp.MustCompile("```sh\nlockkeeper (\\S+) encoders 8\n```").FindSubmatch(page)
 	if block == nil {
-		t.Fatal("the section has no command that sets the limit of encoders to 8")
+		t.Fatal("the page has no command that sets the limit of encoders to 8")
 	}
 	clients := installClients(t)
 	s := newScene(t, clustertest.Start(t, 1, clustertest.Options{}), clients)
