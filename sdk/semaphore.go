@@ -153,7 +153,7 @@ func (s *Semaphore) request(ctx context.Context, verb string, kind wire.Kind, n 
 
 // SetLimit changes the number of permits. If the limit grows, waiters get the new permits at once. If it
 // shrinks, holders keep their permits, and new grants wait until enough permits are released. Calls with
-// another limit in [WithLimit] fail from then on; see docs/concepts/concepts.md#change-a-semaphores-limit. If a
+// another limit in [WithLimit] fail from then on; see docs/reference/clients-reference.md#change-a-semaphores-limit. If a
 // reconnect makes the client repeat the request, it may overwrite a limit that another client has set in
 // the meantime. Without an answer, the error matches [ErrUncertain].
 func (s *Semaphore) SetLimit(ctx context.Context, limit int) error {

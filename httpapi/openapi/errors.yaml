@@ -90,7 +90,7 @@ x-errors:
     status: 409
     exit: 1
     meaning: "`token` does not hold the lock; `holder` is the current holder, if there is one"
-    remedy: "Stop working. Do not retry the [guarded write](../programs/fencing.md#guarded-writes) without its token"
+    remedy: "Stop working. Do not retry the [guarded write](../programs/guarded-writes.md) without its token"
   not_a_value:
     status: 409
     exit: 1
@@ -158,7 +158,7 @@ x-errors:
     status: 409
     exit: 1
     meaning: "the semaphore has a different `limit`"
-    remedy: "Omit `limit`, or [change it](../concepts/concepts.md#change-a-semaphores-limit)"
+    remedy: "Omit `limit`, or [change it](clients-reference.md#change-a-semaphores-limit)"
   too_many_permits:
     status: 409
     exit: 1
@@ -276,7 +276,7 @@ x-errors:
     exit: 5
     meaning: >-
       no quorum or leader in time, the member has not reached `min_revision`, or a JWT needs a key that its
-      [issuer](../cluster/security.md#jwts-and-kubernetes-service-accounts) does not provide; the request had no effect
+      [issuer](../cluster/jwt.md#jwts-and-kubernetes-service-accounts) does not provide; the request had no effect
     remedy: >-
       If the error persists, check [the quorum](../runbook.md#the-quorum-is-lost) and
       [the member](../runbook.md#lockkeepermemberstalled). Meanwhile, a read with `consistency=local` shows the last known

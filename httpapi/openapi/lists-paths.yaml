@@ -157,7 +157,7 @@
       tags: [data]
       summary: List the stored names
       description: |
-        Lists the [stored names](../cluster/capacity.md#stored-names): the znodes that no session owns. A name appears only if your
+        Lists the [stored names](../cluster/stored-data.md#stored-names): the znodes that no session owns. A name appears only if your
         account may read it, and the ACLs of the znodes above it allow you to list their children.
       responses:
         "200": {$ref: "#/components/responses/StoredPage"}
@@ -199,7 +199,7 @@
       tags: [data]
       summary: List the old jobs and idle semaphores
       description: |
-        Lists one page of the [jobs and idle semaphores](../cluster/capacity.md#pruning-jobs-and-semaphores) that `POST` would
+        Lists one page of the [jobs and idle semaphores](../cluster/stored-data.md#pruning-jobs-and-semaphores) that `POST` would
         delete. Needs the role `operator`.
       responses:
         "200": {$ref: "#/components/responses/PrunePage"}

@@ -166,7 +166,7 @@
         Rewrites the database without its unused space. This member applies no changes during the rewrite. A leader
         first transfers leadership to another voter. If there is no other voter, the whole cluster is blocked. Run it on
         one member at a time, and wait until the previous member's `/readyz` returns 200. See
-        [Defragmenting](../cluster/capacity.md#defragmenting).
+        [Defragmenting](../cluster/stored-data.md#defragmenting).
       responses:
         "200": {$ref: "#/components/responses/Defragmented"}
         "400": {$ref: "#/components/responses/BadRequest"}

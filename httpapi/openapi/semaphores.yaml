@@ -24,7 +24,7 @@
       tags: [semaphores]
       summary: Set the number of permits
       description: |
-        See [how to change a limit](../concepts/concepts.md#change-a-semaphores-limit) while programs run.
+        See [how to change a limit](clients-reference.md#change-a-semaphores-limit) while programs run.
       parameters:
         - {$ref: "#/components/parameters/QueryPermitLimit"}
       requestBody: {$ref: "#/components/requestBodies/SetLimit"}

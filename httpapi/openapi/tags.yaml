@@ -1,7 +1,7 @@
 tags:
   - name: sessions
     description: |
-      A [session](../programs/http-api.md#sessions) holds locks until it is closed or expires.
+      A [session](http-api-details.md#sessions) holds locks until it is closed or expires.
 
       ### Is the client alive?
 
@@ -10,7 +10,7 @@ tags:
 
       ### One-shot sessions
 
-      An acquire without `session` opens a [one-shot session](../programs/http-api.md#one-shot-sessions), and its response has the
+      An acquire without `session` opens a [one-shot session](http-api-details.md#one-shot-sessions), and its response has the
       field `one_shot`. You can acquire more locks in that session, and release them in any order. A release ends only
       the hold that it names, also if one request has [acquired several locks](#acquire-several-locks).
 
@@ -32,7 +32,7 @@ tags:
 
       Release a reservation when the work is done, or [force its release](#forced-release), instead of waiting for it to
       expire. A forgotten reservation can expire much later than its TTL suggests, because
-      [a failover of the cluster extends all sessions](../concepts/concepts.md#choose-a-ttl). Your work must still finish within the
+      [a failover of the cluster extends all sessions](../concepts/ttl.md). Your work must still finish within the
       TTL.
   - name: locks
     description: |
@@ -72,7 +72,7 @@ tags:
       The former holder [may still be working](../concepts/guarantees.md#what-is-not-promised) after a forced release. A REST client
       learns of the loss, and your `reason`, from its next `keepalive` of the lock. The clients for Go, Python and
       TypeScript are notified immediately, over their [stream](stream.md). The member records the release in its
-      [audit log](../cluster/monitoring.md#audit-log).
+      [audit log](../cluster/audit-log.md).
 
       ### Lists and search
 
@@ -121,11 +121,11 @@ tags:
       hexadecimal digits, then `__lock__` or `__rlock__`, then ten or more digits. Members refuse to create a barrier or
       data whose last segment has that form, because the new znode would count as a waiter for the parent lock. Other
       nested names are allowed: `chain/block-0000123456` does not affect the lock `chain`,
-      [except with some ZooKeeper client libraries](../programs/zookeeper-compatibility.md#nested-names).
+      [except with some ZooKeeper client libraries](zookeeper-znodes.md#nested-names).
   - name: semaphores
     description: |
       A semaphore has `limit` permits. The first acquire with a `limit` sets that number. Later acquires must have the
-      same limit or none, until you [change it](../concepts/concepts.md#change-a-semaphores-limit).
+      same limit or none, until you [change it](clients-reference.md#change-a-semaphores-limit).
 
       **A waiter gets a new `token` when its permits are granted.** So release with the ticket or the `request_id`,
       which always work. `release` and `keepalive` usually still accept the waiter's old token. In two cases they return
@@ -161,7 +161,7 @@ tags:
     description: |
       A name can store a value: the bytes of its znode.
 
-      - **Conditions.** With `lock` and `if_token`, a [write is guarded](../programs/fencing.md#guarded-writes). With `version`, the data
+      - **Conditions.** With `lock` and `if_token`, a [write is guarded](../programs/guarded-writes.md). With `version`, the data
         must have that version. With `version=none`, `PUT` only creates the value. A held lock does not stop other
         clients from overwriting data of the same name.
       - **A version has 32 bits,** as in ZooKeeper. It counts the writes since the value was created, and ends at

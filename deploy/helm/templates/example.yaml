@@ -1,5 +1,5 @@
 {{- if .Values.example.enabled }}
-{{- if (.Values.security).enabled }}{{ fail "example.enabled: the example has no account; set example.enabled to false, and follow docs/cluster/kubernetes.md#run-a-sidecar" }}{{ end }}
+{{- if (.Values.security).enabled }}{{ fail "example.enabled: the example has no account; set example.enabled to false, and follow docs/cluster/kubernetes-sidecar.md#run-a-sidecar" }}{{ end }}
 {{- /* A pod cannot wrap an entry point that it does not know. Values without a command get --app-health. */}}
 {{- $command := .Values.example.command }}
 # Example: an application with two pods, one of which is the leader.
@@ -108,7 +108,7 @@ spec:
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           {{- if $command }}
           # The shell writes its process id, and then becomes the application. Kubernetes turns $$$$ into $$.
-          # For an image without a shell, see docs/cluster/kubernetes.md#an-image-without-a-shell.
+          # For an image without a shell, see docs/cluster/kubernetes-sidecar.md#an-image-without-a-shell.
           command: [sh, -c, 'echo $$$$ > /pid/app && exec "$@"', sh]
           args: {{ toJson $command }}
           volumeMounts:

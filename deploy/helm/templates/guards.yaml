@@ -54,11 +54,11 @@ the protection. "helm template" sees no cluster, and checks only the values.
   {{- end }}
   {{- /* A new member joins only if more than half of its --initial-cluster are members. */}}
   {{- if ge $wanted (mul 2 $members) }}
-    {{- fail (printf "members cannot grow from %d to %d in one step. Grow from 3 to 5 to 7; to grow from 1, restore a snapshot as in docs/cluster/kubernetes-operations.md#restore-a-snapshot" $members $wanted) }}
+    {{- fail (printf "members cannot grow from %d to %d in one step. Grow from 3 to 5 to 7; to grow from 1, restore a snapshot as in docs/cluster/kubernetes-backup.md#restore-a-snapshot" $members $wanted) }}
   {{- end }}
 {{- end }}
 {{- if ne $restore (eq (.Values.restore).enabled true) }}
-  {{- fail "restore.enabled can change only while no member's pod exists; follow docs/cluster/kubernetes-operations.md#restore-a-snapshot" }}
+  {{- fail "restore.enabled can change only while no member's pod exists; follow docs/cluster/kubernetes-backup.md#restore-a-snapshot" }}
 {{- end }}
 
 {{- $down := list }}{{ $anyReady := false }}

@@ -98,7 +98,7 @@ spec:
           image: orders:latest # replace it with your application
           imagePullPolicy: IfNotPresent
           # The shell writes its process id, and then becomes the application. Kubernetes turns $$$$ into $$.
-          # For an image without a shell, see docs/cluster/kubernetes.md#an-image-without-a-shell.
+          # For an image without a shell, see docs/cluster/kubernetes-sidecar.md#an-image-without-a-shell.
           command: [sh, -c, 'echo $$$$ > /pid/app && exec "$@"', sh]
           args: [/orders] # replace it with your image's ENTRYPOINT and CMD
           volumeMounts:

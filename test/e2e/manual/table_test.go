@@ -65,11 +65,11 @@ func examples() []example {
 		{"docs/programs/jobs.md", "once report", "report", skips, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
 		{"docs/programs/jobs.md", "once nightly", "nightly", skips, []edit{command, {`(?s).* root `, ""}}},
 		{"docs/programs/jobs.md", "once dump", "dump", skips, []edit{{`pg_dump shop \S+`, "work"}, {`gzip -f`, "true"}}},
-		{"docs/programs/jobs.md", "once tick", "tick", givesUp, []edit{{`(?s).* www-data `, ""}, {`php .*`, "true"}, {`-- true`, "-- work"}}},
+		{"docs/reference/jobs-reference.md", "once tick", "tick", givesUp, []edit{{`(?s).* www-data `, ""}, {`php .*`, "true"}, {`-- true`, "-- work"}}},
 		{"docs/programs/jobs.md", "once invoices", "invoices", skips, []edit{{`\./invoices.sh`, "work"}}},
 		{"docs/programs/jobs.md", "once billing", "billing", skips, []edit{command, {`(?s).* root `, ""}}},
-		{"docs/programs/jobs.md", "once drill", "drill", skips, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
-		{"docs/programs/jobs.md", "once mail", "mail/order-42", skips, []edit{command}},
+		{"docs/programs/job-alerts.md", "once drill", "drill", skips, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
+		{"docs/reference/jobs-reference.md", "once mail", "mail/order-42", skips, []edit{command}},
 
 		{"docs/programs/elections.md", "lockkeeper elect", "scheduler", waits, []edit{command}},
 		{"docs/programs/elections.md", "election.Run", "scheduler", waits, []edit{
@@ -81,8 +81,8 @@ func examples() []example {
 		{commands, "lock deploy/web", "deploy/web", givesUp, []edit{command}},
 		{commands, "--signal-main-only", "orders/42", waits, []edit{{`\./ship.sh book.*pen`, "work"}}},
 		{commands, "lock backup", "backup", waits, []edit{command}},
-		{commands, "lock refresh", "refresh", givesUp, []edit{command, {`--keep \w+`, "--keep 100ms"}}},
-		{commands, "acquire staging", "staging", givesUp, []edit{{`\./deploy.sh`, "work"}}},
+		{"docs/reference/run-under-a-lock-reference.md", "lock refresh", "refresh", givesUp, []edit{command, {`--keep \w+`, "--keep 100ms"}}},
+		{"docs/programs/pipelines.md", "acquire staging", "staging", givesUp, []edit{{`\./deploy.sh`, "work"}}},
 		{"docs/reference/run-under-a-lock-reference.md", "sidecar --lock", "billing/worker", waits, []edit{command}},
 		{"docs/reference/run-under-a-lock-reference.md", "-- lockkeeper lock", "nightly", skips, []edit{
 			{`database`, "$${LOCK}-inner"}, {`\./backup.sh`, "work"},
