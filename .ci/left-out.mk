@@ -34,7 +34,7 @@ LEFT_OUT_TESTS += ^TestMutantsAreFound$$
 # The rows of "make failover", except vanished/leader and frozen/follower.
 LEFT_OUT_TESTS += ^TestTimedFailover$$/^(cut-off|slow-disk|large-entries|restart|killed-silent-dns)$$
 
-# The commands of docs/cluster/kubernetes.md and docs/cluster/kubernetes-operations.md.
+# The commands of the manual's pages on Kubernetes.
 LEFT_OUT_TESTS += ^TestImage$$/^kubernetes$$
 
 # Two tests that each compile the product once more.

@@ -1,6 +1,6 @@
 // Package zkapi serves ZooKeeper's client protocol. Programs written for an Apache ZooKeeper 3.9 ensemble
 // connect unchanged, and share znodes and sessions with the clients of the other protocols. The clients of all
-// protocols also share locks; kazoo's Lock needs an option for that (docs/programs/zookeeper-compatibility.md). The package
+// protocols also share locks (docs/programs/zookeeper-compatibility.md). The package
 // implements no recipes, such as locks: ZooKeeper's clients bring their own.
 //
 // Programs may not import this package, because its exported names change freely.

@@ -75,7 +75,7 @@ const tlsDirWarning = `
 With --tls-dir, clients need TLS and an account. Do not simply add it to a running member, because that locks out
 its clients. Follow these steps instead:
 
-  to grow a single member:  lockkeeper manual members#from-one-member-to-three
+  to grow a single member:  lockkeeper manual one-to-three
   to protect the clients:   lockkeeper manual security#protect-a-running-cluster
 `
 

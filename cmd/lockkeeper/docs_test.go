@@ -131,14 +131,16 @@ func TestFlagsInRunbookExist(t *testing.T) {
 	// Commands of other programs: in a sentence, or in a block, where a backslash continues the line.
 	const programs = "(systemctl|journalctl|buildah|docker|git|helm|kubectl|openssl|curl|zkCli) "
 	otherPrograms := regexp.MustCompile("`" + programs + "[^`]*`|(?m)^" + programs + `(.*\\\n)*.*`)
+	m := readManual(t)
 	for _, name := range []string{
-		"runbook.md", "cluster/operations.md", "cluster/members.md", "cluster/backup.md", "cluster/capacity.md", "cluster/monitoring.md",
-		"cluster/security.md", "reference/security-reference.md",
+		"runbook", "install", "operations", "members", "members-reference", "one-to-three", "backup", "restore", "total-loss",
+		"capacity", "capacity-reference", "stored-data", "monitoring", "monitoring-reference", "audit-log",
+		"security", "security-reference", "credentials", "certificates-reference", "jwt", "jwt-reference",
 	} {
-		text := otherPrograms.ReplaceAllString(readSource(t, sourceTree, "docs/"+name), "")
+		text := otherPrograms.ReplaceAllString(m.Page(name).Text, "")
 		for _, flag := range flagsIn(text) {
 			if !flags[flag] {
-				t.Errorf("docs/%s has the flag --%s, which does not exist", name, flag)
+				t.Errorf("the page %s has the flag --%s, which does not exist", name, flag)
 			}
 		}
 	}

@@ -166,8 +166,7 @@ var guides = []struct {
 	commands []string
 }{
 	{"backup", []string{"snapshot"}},
-	{"capacity", []string{"stored", "defrag"}},
-	{"concepts#change-a-semaphores-limit", []string{"set-limit"}},
+	{"clients-reference#change-a-semaphores-limit", []string{"set-limit"}},
 	{"deadlocks", []string{"deadlocks"}},
 	{"elections", []string{"elect", "leader", "elections"}},
 	{"fencing", []string{"fence"}},
@@ -176,10 +175,12 @@ var guides = []struct {
 	{"members#a-new-cluster-waits-for-init", []string{"init"}},
 	{"migration", []string{"import"}},
 	{"operations", []string{"serve"}},
-	{"run-under-a-lock", []string{"lock", "acquire", "renew"}},
+	{"pipelines", []string{"acquire", "renew"}},
+	{"run-under-a-lock", []string{"lock"}},
 	{"runbook", []string{"status", "top", "doctor", "health"}},
 	{"security", []string{"cert", "account", "whoami"}},
 	{"sidecar", []string{"sidecar"}},
+	{"stored-data", []string{"stored", "defrag"}},
 }
 
 // guideOf returns the page that explains a command of the first level.

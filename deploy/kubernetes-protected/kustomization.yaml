@@ -1,5 +1,5 @@
 # Three members that serve clients over TLS, and only those with an account. docs/cluster/kubernetes.md creates their
-# Secrets. docs/cluster/kubernetes-operations.md has an overlay for your changes, such as the image.
+# Secrets. docs/cluster/kubernetes-setups.md has an overlay for your changes, such as the image.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

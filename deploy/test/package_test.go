@@ -95,7 +95,10 @@ func TestPackagesAreReproducibleAndComplete(t *testing.T) {
 
 	top := "lockkeeper_" + version.Number + "_linux_" + runtime.GOARCH
 	list := strings.Split(runProgram(t, nil, "tar", "-tzf", filepath.Join(dir, top+".tar.gz")), "\n")
-	for _, path := range []string{"lockkeeper", "README.md", "lockkeeper.yaml", "systemd/lockkeeper.service", "man/lockkeeper-lock.1", "completion/_lockkeeper", "docs/cluster/operations.md"} {
+	for _, path := range []string{
+		"lockkeeper", "README.md", "lockkeeper.yaml", "systemd/lockkeeper.service", "man/lockkeeper-lock.1", "completion/_lockkeeper",
+		"docs/cluster/operations.md",
+	} {
 		if !slices.Contains(list, top+"/"+path) {
 			t.Errorf("the tarball has no %s: %q", path, list)
 		}
@@ -174,7 +177,9 @@ func TestPackageSaysWhatToDoNext(t *testing.T) {
 		return runProgram(t, []string{"PATH=" + path + ":" + os.Getenv("PATH")}, "sh", append([]string{"deploy/package/postinst.sh"}, args...)...)
 	}
 	said := script("configure", "")
-	for _, next := range []string{"systemctl enable --now lockkeeper", "/etc/lockkeeper/lockkeeper.yaml", "/usr/share/doc/lockkeeper/docs/cluster/operations.md"} {
+	for _, next := range []string{
+		"systemctl enable --now lockkeeper", "/etc/lockkeeper/lockkeeper.yaml", "/usr/share/doc/lockkeeper/docs/cluster/security.md",
+	} {
 		if !strings.Contains(said, next) {
 			t.Errorf("the message after an installation does not mention %s: %q", next, said)
 		}

@@ -31,7 +31,7 @@
       summary: List the scheduled jobs
       description: |
         Lists the jobs that the client may read: first the troubled ones, then the others, each sorted by name. The
-        parameter `owner` filters by the host of the last run. [Jobs](../programs/jobs.md) explains the results.
+        parameter `owner` filters by the host of the last run. [Jobs](jobs-reference.md#the-last-run) explains the results.
       parameters:
         - {name: name, in: query, description: "List only this name. Cannot be combined with `prefix`.", schema: {$ref: "#/components/schemas/Name"}}
         - $ref: "#/components/parameters/Prefix"

@@ -1,5 +1,5 @@
 # Instead of serving, each pod restores a snapshot from its standard input. List this directory under "components" of
-# your overlay for the steps in docs/cluster/kubernetes-operations.md. Take it out afterwards, with the patch below.
+# your overlay for the steps in docs/cluster/kubernetes-backup.md. Take it out afterwards, with the patch below.
 #
 # A restore requires --wait. Choose its value with docs/cluster/backup.md#the-wait, and add it to the overlay's "patches":
 #

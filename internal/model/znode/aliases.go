@@ -6,7 +6,7 @@ import (
 )
 
 // A lock acquired with the parameter compat=all also blocks unmodified ZooKeeper clients of every library; see
-// docs/programs/zookeeper-compatibility.md. The acquire creates several children of the lock, with consecutive numbers.
+// docs/reference/zookeeper-znodes.md. The acquire creates several children of the lock, with consecutive numbers.
 // The first is the queue entry. It has the main name, which is the one that Curator uses. The others are its aliases,
 // for clients that do not look for the main name: kazoo, and clients of plain mutexes if the entry is a reader or
 // writer. Each row of nameGroups has the format of a main name, followed by those of its aliases.

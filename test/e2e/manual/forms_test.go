@@ -47,10 +47,10 @@ func javaForms(t *testing.T) []stepRecipe {
 	return []stepRecipe{
 		row(guide, "class Orders", "orders/42", append(slices.Clone(withCallback), hookStops),
 			edit{`(?s).*(lockkeeper\.run.*?\}\);).*`, "$1"}, repeat),
-		row(guide, "lockkeeper.reentrantLock", "stock/42", withoutCallback, repeat),
+		row("docs/programs/java-reentrant-locks.md", "lockkeeper.reentrantLock", "stock/42", withoutCallback, repeat),
 		permits,
 		leader,
-		row(guide, "writeReport", "report", withoutCallback, repeat, edit{
+		row("docs/programs/java-shedlock.md", "writeReport", "report", withoutCallback, repeat, edit{
 			`(?s).*nightly\(\).*?{(.*?)\n    }.*`,
 			`new DefaultLockingTaskExecutor(new LockkeeperLockProvider(lockkeeper)).executeWithLock((LockingTaskExecutor.Task) () -> { $1
 			}, new LockConfiguration(Instant.now(), "report", Duration.ofHours(12), Duration.ofHours(2)));`,

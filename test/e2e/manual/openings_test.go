@@ -57,7 +57,7 @@ func TestOpeningProgramsRun(t *testing.T) {
 
 func TestOpeningProgramReportsItsLoss(t *testing.T) {
 	t.Parallel()
-	const page, prompt = "docs/programs/clients.md", "$ python3 export.py\n"
+	const page, prompt = "docs/reference/lost-holds.md", "$ python3 export.py\n"
 	cluster := clustertest.Start(t, 1, clustertest.Options{})
 	working := filepath.Join(t.TempDir(), "working")
 	text := apply(example{page: page, marker: "client.lock"}.block(t).text, edit{`time\.sleep`, `open(sys.argv[1], "w").close(); $0`})

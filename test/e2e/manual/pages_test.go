@@ -3,6 +3,7 @@
 package manual
 
 import (
+	"cmp"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -101,13 +102,27 @@ const (
 // page returns the name under which readPage finds a page of the edition.
 func (e edition) page(path string) string { return string(e) + path }
 
+// formerPages names the last release's page for each page that has been split off it since, and has examples.
+var formerPages = map[string]string{
+	"guarded-writes.md":    "fencing.md",
+	"job-alerts.md":        "jobs.md",
+	"jobs-reference.md":    "jobs.md",
+	"pipelines.md":         "run-under-a-lock.md",
+	"python-frameworks.md": "python.md",
+	"sidecar-leader.md":    "sidecar.md",
+	"tickets.md":           "http-api.md",
+}
+
 func readPage(t *testing.T, page string) string {
 	t.Helper()
-	if path, released := strings.CutPrefix(page, string(lastRelease)); released {
-		path = regexp.MustCompile(`^docs/\w+/`).ReplaceAllString(path, "docs/") // that release has all its guides in one directory
-		return readFile(t, filepath.Join(buildtest.Tree(t, buildtest.Last), path))
+	path, released := strings.CutPrefix(page, string(lastRelease))
+	if !released {
+		return readFile(t, filepath.Join(drivertest.Repository, page))
 	}
-	return readFile(t, filepath.Join(drivertest.Repository, page))
+	if name := filepath.Base(path); strings.HasPrefix(path, "docs/") { // that release has all its guides in one directory
+		path = filepath.Join("docs", cmp.Or(formerPages[name], name))
+	}
+	return readFile(t, filepath.Join(buildtest.Tree(t, buildtest.Last), path))
 }
 
 func readFile(t *testing.T, path string) string {

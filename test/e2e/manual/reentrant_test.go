@@ -15,7 +15,7 @@ import (
 // Two goroutines share a client, and each creates its mutex as the page advises.
 func TestAdvisedReentrantLockExcludesGoroutines(t *testing.T) {
 	t.Parallel()
-	advice := example{page: "docs/concepts/choosing.md", marker: "WithReentrant"}.block(t).text
+	advice := example{page: "docs/reference/clients-reference.md", marker: "WithReentrant"}.block(t).text
 	for _, c := range []struct{ name, text, want string }{
 		{"the advice keeps the other goroutine out", advice, "again: ours\nother: held\nother: held\nother: ours\n"},
 		{

@@ -13,7 +13,7 @@ func TestQuickRecipesAreShort(t *testing.T) {
 	const maxRules = 6
 	rule := regexp.MustCompile(`(?m)^\d+\. `)
 	clock := regexp.MustCompile(`(?i)clock_|monotonic|uptime|\bnow\(|\btime\(\)|nanoTime|currentTimeMillis|time\.Since`)
-	for _, page := range []string{"sdk.md", "python.md", "typescript.md", "java.md", "http-api.md", "sidecar.md"} {
+	for _, page := range []string{"sdk.md", "python.md", "typescript.md", "java.md", "http-api.md", "sidecar.md", "sidecar-leader.md"} {
 		sections := strings.Split(readPage(t, "docs/programs/"+page), "\n## ")[1:]
 		if !strings.HasPrefix(sections[0], "Recipe: ") {
 			t.Errorf("%s does not begin with a recipe", page)

@@ -22,24 +22,26 @@ import (
 // A sidecarRecipe is a run of the guide's application, beside the guide's sidecar.
 type sidecarRecipe struct{ *run }
 
-func sidecarBlock(t *testing.T, marker string) string {
-	t.Helper()
-	return example{page: "docs/programs/sidecar.md", marker: marker}.block(t).text
-}
+// The sidecar's guides.
+const (
+	sidecarGuide = "docs/programs/sidecar.md"
+	leaderGuide  = "docs/programs/sidecar-leader.md"
+)
 
 // newSidecarRecipe starts the sidecar, and prepares the application. Neither the TTL nor max_hold ends a hold during a test.
 func newSidecarRecipe(t *testing.T, cluster *clustertest.Cluster, edits ...edit) sidecarRecipe {
-	r := sidecarRecipe{run: newRun(t, cluster, program{command: []string{"sh", "-c", sidecarBlock(t, "python3 app.py")}})}
-	r.must(os.Symlink(httpRecipe(t, "docs/programs/sidecar.md", edits...).command[1], filepath.Join(r.dir, "app.py")))
-	guideSidecar(current, "--app-pid-file", "--ttl 1h")(r.run)
+	start := example{page: sidecarGuide, marker: "python3 app.py"}.block(t).text
+	r := sidecarRecipe{run: newRun(t, cluster, program{command: []string{"sh", "-c", start}})}
+	r.must(os.Symlink(httpRecipe(t, sidecarGuide, edits...).command[1], filepath.Join(r.dir, "app.py")))
+	guideSidecar(sidecarGuide, "--app-pid-file", "--ttl 1h")(r.run)
 	return r
 }
 
 // guideSidecar returns a function that starts a sidecar for a run, with the command of the guide's block and further flags.
-func guideSidecar(e edition, marker, flags string) func(*run) {
+func guideSidecar(page, marker, flags string) func(*run) {
 	return func(r *run) {
 		r.sidecar = freeAddress(r.t)
-		cmd := sidecarShell(r.t, "exec "+apply(example{page: e.page("docs/programs/sidecar.md"), marker: marker}.block(r.t).text,
+		cmd := sidecarShell(r.t, "exec "+apply(example{page: page, marker: marker}.block(r.t).text,
 			edit{`192\.0\.2\.\d:7070`, r.endpoint}, edit{"orders/leader", r.lock}, edit{` &\n`, " " + flags + " --listen " + r.sidecar}))
 		cmd.Dir = r.dir
 		r.sidecarProcess = childtest.Start(r.t, cmd)

@@ -41,7 +41,7 @@ func TestHAProxyFollowsASidecarThatStepsDown(t *testing.T) {
 	r := newRun(t, clustertest.Start(t, 1, clustertest.Options{}), program{})
 	r.lock = "orders/leader"
 	front, statusPort := freeAddress(t), fmt.Sprint(freeport.Ports(t, 1)[0])
-	config := apply(sidecarBlock(t, "option httpchk"), edit{"7072", statusPort}, edit{`:80\n`, front + "\n"})
+	config := apply(example{page: leaderGuide, marker: "option httpchk"}.block(t).text, edit{"7072", statusPort}, edit{`:80\n`, front + "\n"})
 	hosts := []string{"127.0.0.7", "127.0.0.8"}
 	for i, host := range hosts {
 		listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", host+":0")
@@ -72,7 +72,7 @@ func TestHAProxyFollowsASidecarThatStepsDown(t *testing.T) {
 	}
 
 	wantTrafficOnlyTo(hosts[0])
-	stepDown := sidecarShell(t, "exec "+sidecarBlock(t, "--priority"))
+	stepDown := sidecarShell(t, "exec "+example{page: leaderGuide, marker: "--priority"}.block(t).text)
 	stepDown.Env = append(stepDown.Env, "LOCKKEEPER_ENDPOINTS="+r.endpoint)
 	if out, err := stepDown.CombinedOutput(); err != nil {
 		t.Fatalf("elect: %v\n%s", err, out)

@@ -104,6 +104,7 @@ func TestStopHandsOverAtOnce(t *testing.T) {
 	})
 	leader.leads = true
 	for _, guide := range []sigtermGuide{
+		with("Go's Lock", goAtSIGTERM(t, current)[1], edit{`sdk.FromEnv\(\)`, "$0, sdk.WithTTL(600e9), sdk.WithGrace(600e9)"}),
 		with("Python's lock", python, longGrace),
 		leader,
 		with("Java's stop", java, edit{`(?s)(Runtime[^\n]*)curator::close(.*?)(var lockkeeper = [^\n]*)`, "$3 ${1}lockkeeper::stop$2"}),

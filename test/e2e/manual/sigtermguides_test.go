@@ -191,9 +191,9 @@ func httpAtSIGTERM(t *testing.T, e edition) []sigtermGuide {
 		return g
 	}
 	beforeItem := edit{`for item in .*\n`, "$0        " + between + "\n"}
-	holder := guide("sidecar", "docs/programs/sidecar.md", "def post", exitAtSIGTERM, beforeItem)
-	holder.sidecar = guideSidecar(e, "--app-pid-file", "--ttl 1h")
-	leader := guide("sidecar leader", "docs/programs/sidecar.md", "def leader_token", 0, edit{`time.sleep\(1\)`, "time.sleep(0.01); " + between})
-	leader.sidecar, leader.leads = guideSidecar(e, "--elect", "--ttl 1h"), true
+	holder := guide("sidecar", sidecarGuide, "def post", exitAtSIGTERM, beforeItem)
+	holder.sidecar = guideSidecar(e.page(sidecarGuide), "--app-pid-file", "--ttl 1h")
+	leader := guide("sidecar leader", leaderGuide, "def leader_token", 0, edit{`time.sleep\(1\)`, "time.sleep(0.01); " + between})
+	leader.sidecar, leader.leads = guideSidecar(e.page(leaderGuide), "--elect", "--ttl 1h"), true
 	return []sigtermGuide{guide("REST", "docs/programs/http-api.md", "def post", exitAtSIGTERM, beforeItem), holder, leader}
 }

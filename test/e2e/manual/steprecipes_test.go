@@ -62,8 +62,10 @@ func crashSteps() []stepRecipe {
 }
 
 var endlessNodeRecipe = []edit{
-	withoutNodeStep, withoutDefault, {`\["book.*\]`, `Array(10000).fill("book")`},
-	{`hold\.signal`, "AbortSignal.any([$0, stop.signal])"}, withSignal, closeNode,
+	withoutNodeStep, withoutDefault,
+	{`\["book.*\]`, `Array(10000).fill("book")`},
+	{`hold\.signal`, "AbortSignal.any([$0, stop.signal])"},
+	withSignal, closeNode,
 }
 
 // firstRecipeSteps returns the recipes with which the guides of an edition begin.
@@ -74,13 +76,13 @@ func firstRecipeSteps(e edition) []stepRecipe {
 	rest := row("docs/programs/http-api.md", "def post", []fault{keepaliveIsLate, deployment, cancellation}, manyItems, cancelPython)
 	rest.limit = longStepLimit
 
-	sidecar := row("docs/programs/sidecar.md", "def post",
+	sidecar := row(sidecarGuide, "def post",
 		[]fault{keepaliveIsLate, sidecarIsCutOff, deployment, cancellation, appIsKilled, sidecarStops}, manyItems, cancelPython)
-	sidecar.sidecar = guideSidecar(e, "--app-pid-file", "")
-	leader := row("docs/programs/sidecar.md", "def leader_token",
+	sidecar.sidecar = guideSidecar(e.page(sidecarGuide), "--app-pid-file", "")
+	leader := row(leaderGuide, "def leader_token",
 		[]fault{holderIsCutOff, priorityTakesOver, deployment, cancellation, appIsKilled, sidecarStops},
 		edit{`time.sleep\(1\)`, "time.sleep(0.01)"}, cancelPython)
-	leader.sidecar, leader.elects = guideSidecar(e, "--elect", ""), true
+	leader.sidecar, leader.elects = guideSidecar(e.page(leaderGuide), "--elect", ""), true
 
 	return []stepRecipe{
 		row("docs/programs/sdk.md", "package main", withHandler, edit{`fmt.Println\("shipping.*`, `exec.CommandContext(ctx, "work").Run()`},
@@ -97,9 +99,9 @@ func firstRecipeSteps(e edition) []stepRecipe {
 
 // longSidecarSteps follows the guide's advice for longer steps.
 func longSidecarSteps() stepRecipe {
-	recipe := newStepRecipe("docs/programs/sidecar.md", "max_hold=", "orders/42", []fault{holderIsCutOff, appIsKilled}, manyItems)
+	recipe := newStepRecipe(sidecarGuide, "max_hold=", "orders/42", []fault{holderIsCutOff, appIsKilled}, manyItems)
 	recipe.limit = longStepLimit
-	recipe.sidecar = guideSidecar(current, "--app-pid-file", "--grace "+longStepLimit.String())
+	recipe.sidecar = guideSidecar(sidecarGuide, "--app-pid-file", "--grace "+longStepLimit.String())
 	return recipe
 }
 

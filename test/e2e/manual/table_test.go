@@ -53,7 +53,7 @@ func examples() []example {
 		}},
 		{"docs/programs/python.md", "client.lock", "orders/42", waits, []edit{withoutPythonStep, withoutDefault, oneItem}},
 		{"docs/programs/python.md", "on_lost", "export", waits, []edit{{`\A`, "import lockkeeper\nclient = lockkeeper.Client()\n"}}},
-		{"docs/programs/python.md", "uvicorn", "billing", waits, []edit{command}},
+		{"docs/programs/python-frameworks.md", "uvicorn", "billing", waits, []edit{command}},
 		{"docs/programs/typescript.md", ".request(", "orders/42", waits, []edit{withoutNodeStep, withoutDefault, oneItem}},
 		{"docs/programs/typescript.md", "fetch(", "orders/42", waits, []edit{
 			{`\A`, `import { Lockkeeper } from "lockkeeper-client"; const locks = new Lockkeeper();`},
@@ -75,8 +75,8 @@ func examples() []example {
 		{"docs/programs/elections.md", "election.Run", "scheduler", waits, []edit{
 			{`(?s)err := election.Run\(ctx, address(.*)scheduleNext(.*?return err\n\t\t})`, `err = election.Run(ctx, "a"${1}ship$2; break`}, dialGo,
 		}},
-		{"docs/programs/fencing.md", "lock import", "import", waits, []edit{{`http://\S+/v1/data`, "$$WORK"}}},
-		{"docs/programs/http-api.md", "/enqueue", "orders/42", waits, []edit{{`\./ship.sh`, "work"}, patient}},
+		{"docs/programs/guarded-writes.md", "lock import", "import", waits, []edit{{`http://\S+/v1/data`, "$$WORK"}}},
+		{"docs/programs/tickets.md", "/enqueue", "orders/42", waits, []edit{{`\./ship.sh`, "work"}, patient}},
 		{commands, "lock nightly-report", "nightly-report", waits, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
 		{commands, "lock deploy/web", "deploy/web", givesUp, []edit{command}},
 		{commands, "--signal-main-only", "orders/42", waits, []edit{{`\./ship.sh book.*pen`, "work"}}},
@@ -96,14 +96,14 @@ func examples() []example {
 
 // withoutWork has, for each page, the last lines of the shell blocks that take a lock only to show the request.
 var withoutWork = map[string][]string{
-	"README.md":                     {`"released"`, "kill $!"},
-	"deploy/package/README.md":      {"lockkeeper inspect"},
-	"docs/reference/cli.md":         {"worker-3"},
-	"docs/programs/deadlocks.md":    {"would never end"},
-	"docs/programs/elections.md":    {"/observe"},
-	"docs/programs/environments.md": {"printenv", "not_permitted"},
-	"docs/programs/http-api.md":     {`"released"`},
-	"docs/programs/sidecar.md":      {"--priority 1 -- true"},
-	"docs/cluster/kubernetes.md":    {"lockkeeper inspect"},
-	"docs/tour.md":                  {"&owner=host-7"},
+	"README.md":                          {`"released"`, "kill $!"},
+	"deploy/package/README.md":           {"lockkeeper inspect"},
+	"docs/reference/cli.md":              {"worker-3"},
+	"docs/programs/deadlocks.md":         {"would never end"},
+	"docs/programs/elections.md":         {"/observe"},
+	"docs/programs/environments.md":      {"printenv", "not_permitted"},
+	"docs/reference/http-api-details.md": {`"released"`},
+	"docs/programs/sidecar-leader.md":    {"--priority 1 -- true"},
+	"docs/cluster/kubernetes-setups.md":  {"lockkeeper inspect"},
+	"docs/tour.md":                       {"&owner=host-7"},
 }

@@ -22,7 +22,7 @@ type request struct {
 	permits   int           // of a semaphore
 	limit     int           // of that semaphore
 	value     string        // of a candidate in an election
-	compat    string        // all or latch; see docs/programs/zookeeper-compatibility.md
+	compat    string        // all or latch; see docs/reference/zookeeper-recipes.md
 	lockDelay time.Duration // after the expiry of the holder's session
 	ttl       time.Duration // of the session; 0: longer than the test
 	owner     string

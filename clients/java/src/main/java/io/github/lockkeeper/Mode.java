@@ -6,7 +6,7 @@ import java.util.stream.Stream;
 /**
  * A kind of queue entry, with the names of its znodes. The leader adds no aliases for a ZooKeeper session, so a
  * contender creates them itself. The leader recognizes them by their names, order and common zxid, and deletes them
- * with the entry. See "kazoo and compat=all" in docs/programs/zookeeper-compatibility.md.
+ * with the entry. See "kazoo and compat=all" in docs/reference/zookeeper-znodes.md.
  */
 enum Mode {
     MUTEX("-lock-", "__lock__"),

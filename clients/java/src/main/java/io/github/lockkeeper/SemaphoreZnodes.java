@@ -9,7 +9,7 @@ import java.util.concurrent.TimeoutException;
 import org.apache.zookeeper.KeeperException;
 import org.apache.zookeeper.Op;
 
-/** Reads a semaphore's znodes, and stores its first limit. See "Semaphores" in docs/programs/zookeeper-compatibility.md. */
+/** Reads a semaphore's znodes, and stores its first limit. See "Semaphores" in docs/reference/zookeeper-recipes.md. */
 record SemaphoreZnodes(Session session, String directory) {
     private static final String LEASE_INFIX = "-lease-";
     private static final String QUEUE = "/locks";
