@@ -76,7 +76,7 @@ func TestPackagesAreReproducibleAndComplete(t *testing.T) {
 		"usr/share/man/man1/lockkeeper-serve.1":                                  `\-\-http\-listen`,
 		"usr/share/lockkeeper/monitoring/alerts.yaml":                            "LockkeeperNoQuorum",
 		"usr/share/lockkeeper/monitoring/dashboard.json":                         "panels",
-		"usr/share/doc/lockkeeper/README.md":                                     "docs/cluster/operations.md",
+		"usr/share/doc/lockkeeper/README.md":                                     "docs/cluster/security.md",
 		"usr/share/doc/lockkeeper/docs/cluster/operations.md":                    "# ",
 		"usr/share/doc/lockkeeper/docs/adr/0009-a-restore-is-another-cluster.md": "# ",
 	} {

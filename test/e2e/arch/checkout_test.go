@@ -15,7 +15,9 @@ const repository = "../../.."
 // Git for Windows sets core.autocrlf. With CRLF, the OpenAPI description would lose the fields that it includes.
 func TestCheckoutKeepsLineEnds(t *testing.T) {
 	skiptest.RequirePrograms(t, "git")
-	for _, file := range []string{"httpapi/openapi/paths.yaml", "docs/reference/cli.md", "scripts/version.sh", "internal/model/job/testdata/not-before.txt"} {
+	for _, file := range []string{
+		"httpapi/openapi/paths.yaml", "docs/reference/cli.md", "scripts/version.sh", "internal/model/job/testdata/not-before.txt",
+	} {
 		text, err := exec.Command("git", "-C", repository, "-c", "core.autocrlf=true", "cat-file", "--filters", "HEAD:"+file).Output()
 		if err != nil {
 			t.Fatalf("check out %s: %v", file, err)

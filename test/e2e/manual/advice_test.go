@@ -20,7 +20,9 @@ func TestGuidesAdviseNoRetryOfAnInvalidName(t *testing.T) {
 		row string // takes the place of ROWS in the edits, once for each row; $1 is its error, and $2 its advice
 	}{
 		{
-			example{"docs/programs/sdk.md", "package main", "orders/42", waits, []edit{{`"log"`, `"errors"; "log"`}, {`log.Fatal\(err\)`, "ROWS $0"}}},
+			example{"docs/programs/sdk.md", "package main", "orders/42", waits, []edit{
+				{`"log"`, `"errors"; "log"`}, {`log.Fatal\(err\)`, "ROWS $0"},
+			}},
 			`if errors.Is(err, $1) { log.Fatal("advice: $2") }; `,
 		},
 		{

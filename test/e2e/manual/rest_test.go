@@ -70,7 +70,8 @@ func TestRESTRecipe(t *testing.T) {
 func TestRESTRecipeStopsIfItsTTLIsAboveTheLimit(t *testing.T) {
 	t.Parallel()
 	skiptest.RequirePrograms(t, "python3")
-	r := newRun(t, clustertest.Start(t, 1, clustertest.Options{Flags: []string{"--max-ttl", "45s"}}), httpRecipe(t, "docs/programs/http-api.md"))
+	cluster := clustertest.Start(t, 1, clustertest.Options{Flags: []string{"--max-ttl", "45s"}})
+	r := newRun(t, cluster, httpRecipe(t, "docs/programs/http-api.md"))
 	r.program.prints = "--max-ttl"
 	r.start()
 	r.want(outcome{})

@@ -19,7 +19,9 @@ func TestRetriedJobsSucceedOnlyWhenTheWorkIsDone(t *testing.T) {
 			{`fmt.Errorf.*`, `errors.New("skipped")`},
 			dialGo,
 		}},
-		{"docs/programs/python.md", "client.last_run", "invoices", skips, []edit{{`send_invoices`, "ship"}, prepend("import sys\n"), pythonClient}},
+		{"docs/programs/python.md", "client.last_run", "invoices", skips, []edit{
+			{`send_invoices`, "ship"}, prepend("import sys\n"), pythonClient,
+		}},
 		{"docs/programs/typescript.md", "locks.lastRun", "billing", skips, []edit{{`\bbill\b`, "() => ship()"}, nodeClient}},
 	} {
 		t.Run(guide.page, func(t *testing.T) {

@@ -132,7 +132,8 @@ func leaderSteps(t *testing.T) []stepRecipe {
 // jobSteps starts each job without its scheduler. TestJobsSurviveARollingRestart has their SIGTERM.
 func jobSteps() []stepRecipe {
 	return []stepRecipe{
-		newStepRecipe("docs/programs/sdk.md", "c.Once(", "nightly-report", []fault{holderIsCutOff, clientIsClosed}, edit{`ran, err :=`, "_, err ="},
+		newStepRecipe("docs/programs/sdk.md", "c.Once(", "nightly-report", []fault{holderIsCutOff, clientIsClosed},
+			edit{`ran, err :=`, "_, err ="},
 			prepend(`report := func(ctx context.Context, _ sdk.Token) error { for ctx.Err() == nil { ship(ctx) }; return ctx.Err() }
 			`), dialGo, closeGo),
 		newStepRecipe("docs/programs/python.md", "client.once", "report", []fault{holderIsCutOff, cancellation, clientIsClosed},

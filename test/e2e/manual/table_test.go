@@ -47,7 +47,9 @@ func examples() []example {
 		{"README.md", ".Do(", "orders/42", waits, []edit{{`fmt.Println.*\s+return nil`, "return ship()"}}},
 		{"deploy/package/README.md", "lockkeeper lock", "nightly-report", givesUp, []edit{command}},
 
-		{"docs/programs/sdk.md", ".Do(", "orders/42", waits, []edit{{`(?s).*func run.*?\n(.*)}`, "$1"}, {`fmt.Println.*`, ""}, {`range 3`, "range 1"}}},
+		{"docs/programs/sdk.md", ".Do(", "orders/42", waits, []edit{
+			{`(?s).*func run.*?\n(.*)}`, "$1"}, {`fmt.Println.*`, ""}, {`range 3`, "range 1"},
+		}},
 		{"docs/programs/sdk.md", "exportUnderLock", "export", waits, []edit{
 			{`(?s)func exportUnderLock(.*})`, "err = func$1(ctx, c)"}, {` export\(`, " ship("}, {`, "stock"`, ""}, dialGo,
 		}},
@@ -65,7 +67,9 @@ func examples() []example {
 		{"docs/programs/jobs.md", "once report", "report", skips, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
 		{"docs/programs/jobs.md", "once nightly", "nightly", skips, []edit{command, {`(?s).* root `, ""}}},
 		{"docs/programs/jobs.md", "once dump", "dump", skips, []edit{{`pg_dump shop \S+`, "work"}, {`gzip -f`, "true"}}},
-		{"docs/reference/jobs-reference.md", "once tick", "tick", givesUp, []edit{{`(?s).* www-data `, ""}, {`php .*`, "true"}, {`-- true`, "-- work"}}},
+		{"docs/reference/jobs-reference.md", "once tick", "tick", givesUp, []edit{
+			{`(?s).* www-data `, ""}, {`php .*`, "true"}, {`-- true`, "-- work"},
+		}},
 		{"docs/programs/jobs.md", "once invoices", "invoices", skips, []edit{{`\./invoices.sh`, "work"}}},
 		{"docs/programs/jobs.md", "once billing", "billing", skips, []edit{command, {`(?s).* root `, ""}}},
 		{"docs/programs/job-alerts.md", "once drill", "drill", skips, []edit{{`(?s)\$ (.*?\n).*`, "$1"}, command}},
