@@ -141,7 +141,7 @@ func nodeAtSIGTERM(t *testing.T, e edition) []sigtermGuide {
 	handler, holder := nodeSignalHandler(t, e)
 	complete := []edit{{`stop\.abort\(\)`, `($0, writeFileSync("handled", ""))`}, prepend(nodeProgramStart)}
 	holder.edits = append(complete, edit{`for \(const item of items\) {`, "$0 await between();"}, edit{`ship\(item, hold.token, `, "step("})
-	leader := example{holder.page, "locks.lead", "scheduler", waits, slices.Concat([]edit{prepend(handler)}, complete, []edit{
+	leader := example{holder.page, "locks.lead(", "scheduler", waits, slices.Concat([]edit{prepend(handler)}, complete, []edit{
 		{`for \(;;\) {`, "$0 await between();"}, {`schedule\(term.token, `, "step("},
 	})}
 	return []sigtermGuide{

@@ -124,7 +124,7 @@ func leaderSteps(t *testing.T) []stepRecipe {
 		row("docs/programs/python.md", "\ndef schedule", withHandler, pythonClient, closePython),
 		row("docs/programs/python.md", "async def schedule", []fault{holderIsCutOff, deployment, cancellation},
 			edit{`await ship\(.*`, "await request_async()"}, prepend("client = lockkeeper.AsyncClient()\n"), pythonClient, cancelPython),
-		row("docs/programs/typescript.md", "locks.lead", withHandler, edit{`schedule\(`, "ship("}, edit{`address`, `"a"`},
+		row("docs/programs/typescript.md", "locks.lead(", withHandler, edit{`schedule\(`, "ship("}, edit{`address`, `"a"`},
 			prepend(nodeHandler), nodeClient, closeNode),
 	}
 }
