@@ -105,9 +105,6 @@ func (c *call) findReservationEnds(n int, queue func(i int) *lock.Queue) reserva
 				sessions = append(sessions, contenders[j].Session)
 			}
 		}
-		if reader := queue(i).FirstReader; reader != nil && reader.Reservation {
-			sessions = append(sessions, reader.Session)
-		}
 	}
 	if len(sessions) == 0 {
 		return nil
@@ -182,8 +179,7 @@ type lockFields struct {
 	Waiting    int              `json:"waiting"`
 
 	// Readers is present if Holder is a reader, even if it is 0, so that a client can recognize a member that omits it.
-	Readers     *int           `json:"readers,omitempty"`
-	FirstReader *contenderBody `json:"first_reader,omitempty"` // only if Holder is in its lock-delay, and Readers is not 0
+	Readers *int `json:"readers,omitempty"`
 }
 
 func newLockFields(q *lock.Queue, ends reservationEnds) lockFields {
@@ -197,9 +193,6 @@ func newLockFields(q *lock.Queue, ends reservationEnds) lockFields {
 	}
 	if len(holders) > 0 && holders[0].Mode == lock.ModeRead {
 		fields.Readers = new(q.Readers)
-	}
-	if q.FirstReader != nil {
-		fields.FirstReader = newContenderBody(q.FirstReader, ends)
 	}
 	return fields
 }

@@ -71,6 +71,42 @@ func checkLockDelay(t *testing.T) (late time.Duration) {
 	return lasted - delay
 }
 
+// TestListsShowTheReadersBesideALockDelay follows a lock with three readers, of which the first expires.
+func TestListsShowTheReadersBesideALockDelay(t *testing.T) {
+	t.Parallel()
+	m := membertest.StartOne(t)
+	var holds []lock.Hold
+	for range 3 {
+		holds = append(holds, acquire(t, m, lock.Request{Name: "read", Session: session(t, m), Mode: lock.ModeRead, LockDelay: time.Minute}))
+	}
+	want := func(readers int, holder lock.Token, state lock.State) {
+		t.Helper()
+		page, err := m.Locks.List(patient(t), "read", "", 1, lock.Read{})
+		if err != nil || len(page.Locks) != 1 {
+			t.Fatalf("list %+v, %v", page, err)
+		}
+		if q := page.Locks[0]; q.Readers != readers || q.Contenders[0].Token != holder || q.Contenders[0].State != state {
+			t.Errorf("list %+v; want %d readers, and token %d %s", q, readers, holder, state)
+		}
+	}
+	release := func(token lock.Token) {
+		t.Helper()
+		if _, err := m.Locks.Release(patient(t), lock.Release{Name: "read", Force: true, Token: token}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want(3, holds[0].Token, lock.Held)
+	expireSoon(t, m, holds[0].Session)
+	quorumtest.Eventually(t, "the lock-delay has started", func() bool { return queue(t, m, "read").Contenders[0].State == lock.Delayed })
+	want(2, holds[1].Token, lock.Held)
+	release(holds[1].Token)
+	release(holds[2].Token)
+	want(0, holds[0].Token, lock.Delayed)
+	last := acquire(t, m, lock.Request{Name: "read", Session: session(t, m), Mode: lock.ModeRead})
+	release(holds[0].Token)
+	want(1, last.Token, lock.Held)
+}
+
 // TestForcedReleaseEndsLockDelay releases a lock by force during its lock-delay.
 func TestForcedReleaseEndsLockDelay(t *testing.T) {
 	t.Parallel()

@@ -98,10 +98,10 @@ func (l *Locker) rank(t *znode.Tree, order Order, dir *znode.Node) (rank int64, 
 			return first.Stat().Ctime, true
 		}
 	case LongestHold, LongestHoldOfAll:
-		for first := range dir.Holders() {
-			if first.Kind() != znode.TTL { // else it is an expired holder in its lock-delay
-				return l.holdStart(first), all || !isOpenEnded(t, first)
-			}
+		if head := dir.QueueHead(); head != nil {
+			first := livingHolder(t, head)
+			// A TTL znode is an expired holder in its lock-delay.
+			return l.holdStart(first), first.Kind() != znode.TTL && (all || !isOpenEnded(t, first))
 		}
 	case LongestQueue:
 		waiting := dir.QueueLen() - dir.NumHolders()
@@ -131,7 +131,7 @@ func (l *Locker) summarize(order Order, locks []rankedLock) (list []Summary, rev
 		slices.SortFunc(current, rankedLock.compare)
 		for _, r := range current {
 			q := Queue{Name: lockName(r.dir), Revision: at}
-			snapshots = append(snapshots, l.readQueue(t, &q, r.dir, 1)...)
+			snapshots = append(snapshots, l.readHolder(t, &q, r.dir)...)
 			waiter := contenderSnapshot{}
 			n, _ := t.Get(r.dir)
 			if first := n.FirstWaiter(); first != nil {

@@ -67,7 +67,7 @@ func (l *Locker) heldErrorFromOutcome(name string, out *znode.Outcome) error {
 		}
 		turns := 1
 		if n, ok := t.Get(r.Path); ok && n.Czxid() == r.Stat.Czxid {
-			e.Holder = l.DescribeHolder(t, livingHolder(n))
+			e.Holder = l.DescribeHolder(t, livingHolder(t, n))
 			e.Position, turns = dir.QueueLen(), turnsBefore(dir, dir.QueueLen())
 		}
 		e.ExpectedWait = l.expectedWait(dir, turns)
@@ -89,7 +89,7 @@ func (l *Locker) waitingError(a *acquisition) error {
 			e.ExpectedWait = l.expectedWait(n.Parent(), turnsAhead(n))
 		}
 		for first := range c.All(t) {
-			if holder := livingHolder(first); holder.Path() != c.Path {
+			if holder := livingHolder(t, first); holder.Path() != c.Path {
 				e.Holder = l.DescribeHolder(t, holder)
 			}
 			return

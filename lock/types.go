@@ -154,10 +154,8 @@ type Queue struct {
 	Contenders []Contender // at most as many as the caller asked for; empty if the lock is free
 	Total      int         // number of all holders and waiters
 	Holding    int         // number of all holders, including those in their lock-delay
+	Readers    int         // number of readers that hold the lock, without those in their lock-delay
 	Revision   int64
-
-	Readers     int        // number of readers that hold the lock, without those in their lock-delay
-	FirstReader *Contender // the first of them, if the queue begins with a reader in its lock-delay; else nil
 }
 
 // A Page is one part of the list of locks, sorted by name.

@@ -1,19 +1,17 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 )
 
 // A lockHolders has the fields that describe a lock's holders, in a list and in the response of GET /v1/locks/{name}.
 type lockHolders struct {
-	Holder      *queueEntry  `json:"holder"`       // the first in the queue, which may be in its lock-delay; nil: the lock is free
-	Holders     []queueEntry `json:"holders"`      // all readers, if there are several; may be truncated; not in lists
-	Readers     *int         `json:"readers"`      // see holderCount
-	FirstReader *queueEntry  `json:"first_reader"` // the first reader that holds the lock, if Holder is in its lock-delay
-	Contenders  int          `json:"contenders"`   // number of all holders and waiters
-	Waiting     int          `json:"waiting"`      // number of all waiters, also of a semaphore
+	Holder     *queueEntry  `json:"holder"`     // the first holder, which may be in its lock-delay; nil: the lock is free
+	Holders    []queueEntry `json:"holders"`    // all readers, if there are several; may be truncated; not in lists
+	Readers    *int         `json:"readers"`    // see holderCount
+	Contenders int          `json:"contenders"` // number of all holders and waiters
+	Waiting    int          `json:"waiting"`    // number of all waiters, also of a semaphore
 }
 
 // livingHolder returns the first client that holds the lock. If the response has none, it returns Holder.
@@ -23,7 +21,7 @@ func (l *lockHolders) livingHolder() *queueEntry {
 			return &l.Holders[i]
 		}
 	}
-	return cmp.Or(l.FirstReader, l.Holder)
+	return l.Holder
 }
 
 // holderCount returns the number of clients that hold the lock, without those in their lock-delay.

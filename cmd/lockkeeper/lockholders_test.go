@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// TestListsCountTheReadersOfAMemberThatDoesNot reads entries without the fields readers and first_reader.
+// TestListsCountTheReadersOfAMemberThatDoesNot reads entries without the field readers.
 func TestListsCountTheReadersOfAMemberThatDoesNot(t *testing.T) {
 	t.Parallel()
 	const held, delayed = `{"holder":{"owner":"ann","state":"held"},`, `{"holder":{"owner":"ann","state":"resting"},`

@@ -39,7 +39,7 @@ func (u *nameUse) kindText() string {
 
 // summary describes the state in a few words.
 func (u *nameUse) summary(now time.Time) string {
-	switch holder := u.livingHolder(); {
+	switch holder := u.Holder; {
 	case holder != nil && !holder.isDelayed():
 		return fmt.Sprintf("held by %s for %s, %d waiting", u.holdersText(now), holder.heldFor(now), u.Waiting)
 	case holder != nil && u.holderCount() > 0:

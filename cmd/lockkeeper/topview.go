@@ -123,7 +123,7 @@ func (o *overview) waitTable() terminal.TitledTable {
 		cells := []string{
 			terminal.Ago(o.time, l.FirstWaiter.Enqueued), terminal.Printable(l.Name), l.FirstWaiter.who(), fmt.Sprint(l.Waiting), "-", "-", "-",
 		}
-		if h := l.livingHolder(); h != nil {
+		if h := l.Holder; h != nil {
 			cells[4], cells[5], cells[6] = l.holdersText(o.time), h.heldForCell(o.time), terminal.Printable(h.Reason)
 		}
 		waits = append(waits, wait{l.FirstWaiter.Enqueued, cells})
@@ -139,7 +139,7 @@ func (o *overview) holdTable() terminal.TitledTable {
 	s := terminal.TitledTable{Title: "LONGEST HOLDS", Empty: "none", Head: []string{"FOR", "LOCK", "HOLDER", "WAITING", "REASON"}}
 	for i := range o.holds.Locks {
 		l := &o.holds.Locks[i]
-		if h := l.livingHolder(); h != nil {
+		if h := l.Holder; h != nil {
 			s.Rows = append(s.Rows, terminal.Row{Cells: []string{
 				h.heldForCell(o.time), terminal.Printable(l.Name), l.holdersText(o.time),
 				fmt.Sprint(l.Waiting), terminal.Printable(h.Reason),

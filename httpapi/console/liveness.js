@@ -2,7 +2,7 @@
 import { get, optional, pathOf } from './api.js'
 import { age, count, duration, protocol, seconds } from './format.js'
 import { useLoad } from './live.js'
-import { hasDelay, holderCount, holdersOf, livingHolder } from './lockdelay.js'
+import { hasDelay, holderCount, holdersOf } from './lockdelay.js'
 import { Clock, Details, html, readsSessions, Who } from './parts.js'
 import { service } from './service.js'
 
@@ -64,7 +64,7 @@ export const lateAmong = (kind, name) => lateNotices().some(n => n.names?.includ
 
 /** The holder of a lock in a list, or the number of its readers. */
 export function HeldBy({ lock, inSentence }) {
-  const holder = livingHolder(lock), holders = holderCount(lock)
+  const { holder } = lock, holders = holderCount(lock)
   if (holders > 1 || holders === 1 && holder.state === 'resting') return html`${count(holders, 'reader')}${lateAmong('locks', lock.name)}`
   // A notice with the lock's name may be about a reader that has left since.
   return html`<${Listed} client=${holder} holds=${holder?.mode === 'read' ? undefined : lock.name} inSentence=${inSentence} />`

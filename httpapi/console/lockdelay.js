@@ -18,7 +18,7 @@ const isDelayed = client => client?.state === 'resting'
 export const holdersOf = ({ holder, holders }) => holders || (holder ? [holder] : [])
 
 /** Returns the first client that holds a lock. If the response has none, it returns the expired holder, if any. */
-export const livingHolder = lock => holdersOf(lock).find(c => !isDelayed(c)) || lock.first_reader || lock.holder
+export const livingHolder = lock => holdersOf(lock).find(c => !isDelayed(c)) || lock.holder
 
 /** Returns the number of clients that hold a lock. Behind a proxy, an older member may respond, which does not count readers. */
 export const holderCount = lock => lock.readers ?? lock.contenders - lock.waiting - holdersOf(lock).filter(isDelayed).length

@@ -50,8 +50,9 @@ tags:
 
       All waiters wait, whatever their protocol, but a reader's lock-delay blocks only writers. During the delay, the
       lock's `state` is `resting`. The delay ends at `holder.rests_until`, or with a forced release.
-      Among several readers, `state` and `holder` describe the first one. The others may still hold the lock: `readers`
-      counts them, and `first_reader` is the first of them.
+      Other readers may still hold the lock, and `readers` counts them. Lists then show the lock as `held`, with the first
+      of them as `holder`. In the response for one lock, `state` and `holder` describe the first in the queue, which a forced
+      release without a token removes, and `holders` has all readers.
 
       Only expiry starts the delay, so the failover after a crash takes that much longer. There is no delay after a
       release, or when the session is closed.

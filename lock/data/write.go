@@ -205,10 +205,8 @@ func (v *Values) preferGuardError(ctx context.Context, g Guard, check []znode.Op
 // the guard's check.
 func (v *Values) notHolderError(ctx context.Context, g Guard, out *znode.Outcome) error {
 	e := &NotHolderError{Lock: g.Lock, Token: g.Token, Revision: out.Revision}
-	if q, err := v.locks.Queue(ctx, g.Lock, 1, store.Read{}); err == nil && len(q.Contenders) > 0 && q.Contenders[0].State == lock.Held {
+	if q, err := v.locks.Holder(ctx, g.Lock, store.Read{}); err == nil && len(q.Contenders) > 0 && q.Contenders[0].State == lock.Held {
 		e.Holder = q.Contenders[0]
-	} else if q.FirstReader != nil {
-		e.Holder = *q.FirstReader
 	}
 	return e
 }

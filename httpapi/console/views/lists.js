@@ -4,7 +4,7 @@ import { count, link, number } from '../format.js'
 import { useLoad } from '../live.js'
 import { Age, Heading, HeldFor, html, Loading, LockLink, Table } from '../parts.js'
 import { delayInterval, HeldBy, lateAmong, Listed } from '../liveness.js'
-import { formerLeader, holderCount, livingHolder, waitingIn } from '../lockdelay.js'
+import { formerLeader, holderCount, waitingIn } from '../lockdelay.js'
 import { readsAllNames } from '../service.js'
 
 const pageSize = 100
@@ -45,7 +45,7 @@ export const lists = {
   locks: {
     title: 'Locks', noun: 'lock', kind: 'lock', head: [['Held by'], ['Held for', 'time'], ['Waiting', 'time']],
     note: 'Elections are in this list, too: they use the same queues.',
-    cells: l => [html`<${HeldBy} lock=${l} />`, heldFor(livingHolder(l)), number(l.waiting)],
+    cells: l => [html`<${HeldBy} lock=${l} />`, heldFor(l.holder), number(l.waiting)],
   },
   semaphores: {
     title: 'Semaphores', noun: 'semaphore', kind: 'semaphore', head: [['Permits in use', 'time'], ['Held by', 'wide'], ['Waiting', 'time']],

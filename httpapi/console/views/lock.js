@@ -24,7 +24,7 @@ export const loadQueue = (kind, name, limit, events = listedEvents) =>
 async function load(name, limit) {
   const withHolders = holders => Math.min(holders + limit, mostRows) // the API's limit counts holders and waiters together
   let [lock, history] = await loadQueue('locks', name, withHolders(1), drawnEvents)
-  if (lock.holders && lock.waiters.length < Math.min(lock.waiting, limit)) {
+  if (lock.holders && (lock.waiters.length < Math.min(lock.waiting, limit) || lock.readers > 0 && livingHolder(lock).state === 'resting')) {
     lock = await get(`${pathOf('locks', name)}?limit=${withHolders(lock.contenders - lock.waiting)}`)
   }
   const [listed, others, blockers] = await Promise.all([

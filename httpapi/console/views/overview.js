@@ -4,7 +4,6 @@ import { count, link, number } from '../format.js'
 import { useLoad } from '../live.js'
 import { Age, Heading, HeldFor, html, Loading, LockLink, Table, useAnnounced } from '../parts.js'
 import { delayInterval, HeldBy, Listed } from '../liveness.js'
-import { livingHolder } from '../lockdelay.js'
 import { Rates } from '../rates.js'
 import { isOfMember, knowsMembers, Notices, readsAllNames, service, verdict } from '../service.js'
 import { JobCount } from './jobs.js'
@@ -55,7 +54,7 @@ export function Overview() {
       <section><h2>Longest holds</h2>
         <${Table} caption="Locks that have had the same holder longest" items=${held} keyOf=${l => l.name} empty="None."
           head=${[['Lock'], ['Held for', 'time'], ['Held by'], ['Waiting', 'time']]}
-          row=${l => [html`<${LockLink} name=${l.name} />`, html`<${HeldFor} client=${livingHolder(l)} />`, holder(l), number(l.waiting)]} />
+          row=${l => [html`<${LockLink} name=${l.name} />`, html`<${HeldFor} client=${l.holder} />`, holder(l), number(l.waiting)]} />
         ${held.length === rows && html`<p><a href=${link('locks', '', { order: 'held' })}>Show more</a></p>`}
       </section>
       <p class="quiet">${leftOut}</p>`}`

@@ -102,6 +102,15 @@ func (n *Node) NumHolders() int {
 	return max(1, n.queuePosition(exclusive)) // the shared entries ahead of it or, without any, itself
 }
 
+// NumReaders returns the number of readers that hold the lock at dir, without those in their lock-delay. It does not
+// visit them.
+func (t *Tree) NumReaders(dir *Node) int {
+	if head := dir.QueueHead(); head == nil || !head.shared {
+		return 0
+	}
+	return max(0, dir.NumHolders()-t.delayedReaders[dir.path]) // a ZooKeeper client can create a waiter with a TTL
+}
+
 // FirstWaiter returns the first queue entry that does not hold the lock, or nil if there is none.
 func (n *Node) FirstWaiter() *Node {
 	exclusive := n.firstExclusive()

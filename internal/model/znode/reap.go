@@ -64,6 +64,7 @@ func appendTTLOver(set *orderedSet[*Node], now int64, limit int, paths []string)
 func (t *Tree) trackReapable(n *Node) {
 	if s := t.reapableSet(n); s != nil {
 		s.insert(n)
+		t.countDelayedReader(s, n, 1)
 	}
 }
 
@@ -72,6 +73,18 @@ func (t *Tree) trackReapable(n *Node) {
 func (t *Tree) untrackReapable(n *Node) {
 	if s := t.reapableSet(n); s != nil {
 		s.remove(n)
+		t.countDelayedReader(s, n, -1)
+	}
+}
+
+// countDelayedReader updates delayedReaders after n was added to the set (sign 1) or removed from it (sign -1).
+func (t *Tree) countDelayedReader(set *orderedSet[*Node], n *Node, sign int) {
+	if set != &t.lockDelays || !n.shared {
+		return
+	}
+	dir, _ := Split(n.path)
+	if t.delayedReaders[dir] += sign; t.delayedReaders[dir] == 0 {
+		delete(t.delayedReaders, dir)
 	}
 }
 

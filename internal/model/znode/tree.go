@@ -25,6 +25,7 @@ type Tree struct {
 	emptyContainers orderedSet[*Node] // containers that have had children and have none, by pzxid
 	ttlNodes        orderedSet[*Node] // TTL znodes without children, by the end of their time to live; not those in lockDelays
 	lockDelays      orderedSet[*Node] // expired holders, by the end of their lock-delay
+	delayedReaders  map[string]int    // the number of readers in lockDelays, by the path of their lock
 
 	diff *tableDiff // nil: changes are not tracked
 
@@ -57,6 +58,7 @@ func NewTree() *Tree {
 		accounts:       make(map[string]*Account),
 		quotas:         make(map[string]*Quota),
 		permitQueues:   make(map[string]int),
+		delayedReaders: make(map[string]int),
 
 		sessions:   orderedSet[*Session]{less: bySessionID},
 		fenceNames: orderedSet[string]{less: cmp.Less[string]},

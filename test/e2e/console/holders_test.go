@@ -165,13 +165,14 @@ func (s *holdersScene) checkDelayedReader(t *testing.T) {
 	p.waitMatch(".columns", `^First reader\s+owner\s+bob`)
 
 	for command, want := range map[string]string{
-		"locks prices":                  `prices +2 readers \(first: bob\) +(now|\d)`,
-		"locks prices --json":           `(?s)"state": "resting".*"owner": "ann".*"readers": 2,\s+"first_reader": \{[^}]*"owner": "bob"`,
-		"names prices":                  `held by 2 readers \(first: bob\) for`,
-		"top":                           `(?s)LONGEST WAITS.*prices +joe +1 +2 readers \(first: bob\).*LONGEST HOLDS.*prices +2 readers \(first: bob\)`,
-		"inspect prices":                `(?s)state: +held\nreaders: +2\nholder: +bob\n.*lock-delay of: +ann .*blocks only writers\nalso held by: +eve`,
-		"acquire prices --try --ttl 1m": `held by bob`,
-		"lock prices --try -- true":     `held by bob`,
+		"locks prices":                      `prices +2 readers \(first: bob\) +(now|\d)`,
+		"locks prices --json":               `(?s)"state": "held",\s+"holder": \{[^}]*"owner": "bob".*"readers": 2`,
+		"names prices":                      `held by 2 readers \(first: bob\) for`,
+		"top":                               `(?s)LONGEST WAITS.*prices +joe +1 +2 readers \(first: bob\).*LONGEST HOLDS.*prices +2 readers \(first: bob\)`,
+		"inspect prices":                    `(?s)state: +held\nreaders: +2\nholder: +bob\n.*lock-delay of: +ann .*blocks only writers\nalso held by: +eve`,
+		"acquire prices --try --ttl 1m":     `held by bob`,
+		"acquire prices --wait 1s --ttl 1m": `held by bob`,
+		"lock prices --try -- true":         `held by bob`,
 	} {
 		if r := s.cluster.Run(t, strings.Fields(command)...); !regexp.MustCompile(want).MatchString(r.Out + r.Err) {
 			t.Errorf("%q prints %s%s; want %s", command, r.Out, r.Err, want)
@@ -182,8 +183,10 @@ func (s *holdersScene) checkDelayedReader(t *testing.T) {
 		t.Errorf("the SDK reports the holder %+v, %v; want bob", holder, err)
 	}
 
-	s.replace(t, "/v1/locks", `"(readers|first_reader)"`, `"unknown"`) // as from a member of the last release
+	s.cluster.MustRun(t, "release", "prices", "--force") // it ends the lock-delay, and no living reader's hold
+	s.replace(t, "/v1/locks", `"readers"`, `"unknown"`)  // as from a member of the last release
 	p.show("#/locks/prices", "tbody", `^prices\s+2 readers\s`)
+	p.show("#/lock/prices", ".summary", `^held bob has held it for [\dms ]+, together with 1 other reader\. 1 client waits`)
 }
 
 func (s *holdersScene) checkOwnNotices(t *testing.T) {
