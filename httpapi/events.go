@@ -148,6 +148,8 @@ func (c *call) sendEvents(next func(ctx context.Context) error) error {
 	if c.r.Method == http.MethodHead {
 		return nil // HEAD has no body
 	}
+	// The deadline of the last flush may have passed, and net/http has yet to write the end of the response.
+	defer func() { _ = c.controller().SetWriteDeadline(time.Now().Add(c.api.limits.WriteTimeout)) }()
 	ctx := c.contextUntilShutdown(c.r.Context(), func() {})
 	for {
 		// Check before sending: the event may have happened after the client's credentials ended.

@@ -86,7 +86,33 @@ func TestEventStreamEndsWithItsLoginAndSendsNothingLater(t *testing.T) {
 	s, _ := newAccountServer(t)
 	secret := s.newAccount("ops", `{"role":"admin"}`)
 	b := loggedIn(t, s.url, secret)
-	r, err := http.NewRequestWithContext(membertest.StepContext(t), http.MethodGet, s.url+"/v1/events", nil)
+	stream := openEvents(t, s.url, b)
+	defer stream.Close()
+	b.send("DELETE", s.url+"/v1/login", "")
+	if status, r := s.send(secret, "POST", "/v1/locks/orders/acquire", `{"ttl":"30s"}`); status != http.StatusOK {
+		t.Fatalf("acquire: %d %v", status, r)
+	}
+	if events, err := io.ReadAll(stream); err != nil || strings.Contains(string(events), "orders") {
+		t.Errorf("the stream sends %q, and ends with %v; want its end, and no event", events, err)
+	}
+}
+
+func TestIdleEventStreamEndsCleanlyWithItsLogin(t *testing.T) {
+	t.Parallel()
+	s, _ := newAccountServer(t, func(c *Config) { c.Limits.WriteTimeout, c.Limits.Heartbeat = 2*time.Second, 3*time.Second })
+	b := loggedIn(t, s.url, s.newAccount("ops", `{"role":"admin"}`))
+	stream := openEvents(t, s.url, b)
+	defer stream.Close()
+	b.send("DELETE", s.url+"/v1/login", "")
+	if _, err := io.ReadAll(stream); err != nil {
+		t.Errorf("the stream ends with %v; want a complete response", err)
+	}
+}
+
+// openEvents opens an event stream with the browser's login.
+func openEvents(t *testing.T, url string, b *browser) io.ReadCloser {
+	t.Helper()
+	r, err := http.NewRequestWithContext(membertest.StepContext(t), http.MethodGet, url+"/v1/events", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -95,14 +121,7 @@ func TestEventStreamEndsWithItsLoginAndSendsNothingLater(t *testing.T) {
 	if err != nil || stream.StatusCode != http.StatusOK {
 		t.Fatal(stream, err)
 	}
-	defer stream.Body.Close()
-	b.send("DELETE", s.url+"/v1/login", "")
-	if status, r := s.send(secret, "POST", "/v1/locks/orders/acquire", `{"ttl":"30s"}`); status != http.StatusOK {
-		t.Fatalf("acquire: %d %v", status, r)
-	}
-	if events, err := io.ReadAll(stream.Body); err != nil || strings.Contains(string(events), "orders") {
-		t.Errorf("the stream sends %q, and ends with %v; want its end, and no event", events, err)
-	}
+	return stream.Body
 }
 
 func TestLogoutWithoutQuorumRemovesTheCookieAndReportsTheRest(t *testing.T) {
