@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/httpapi/wire"
@@ -53,8 +54,13 @@ func repeatable(w *writeConfig) { w.repeatable = true }
 // [*NotHolderError] or, if this program knows already that the hold is over, the error of [Hold.Err]. If hold is
 // permits of a semaphore, the service always rejects the write with a NotHolderError.
 //
-// If the Data is from the hold's client, no delayed attempt of a successful write can overwrite a later write. If the
-// hold's session ends during the write, the error is that of the session, and may also match [ErrUncertain].
+// If the Data is from the hold's client, the service rejects the delayed attempts of an earlier connection. And if an
+// earlier write with IfHeld to the same path has returned without an answer, the write first waits, until its own
+// context ends, for that answer or for a new connection. An attempt can then overwrite a later write only if the member
+// itself has reported its outcome as unknown, for example after the member's request timeout. [IfVersion] on every
+// write prevents that, too.
+//
+// If the hold's session ends during the write, the error is that of the session, and may also match [ErrUncertain].
 func IfHeld(hold *Hold) WriteOption {
 	return func(w *writeConfig) { w.hold, w.lock, w.token = hold, hold.name, hold.token }
 }
@@ -136,7 +142,7 @@ func (d *Data) write(ctx context.Context, kind wire.Kind, data []byte, opts []Wr
 	}
 	k := newCall(session, wire.Frame{Kind: kind, Name: d.path, Data: data, DataVersion: w.version, Lock: w.lock, Token: int64(w.token)})
 	k.repeatable = w.repeatable
-	answer, err := d.client.roundTripWithTimeout(ctx, k)
+	answer, err := d.client.writeInOrder(ctx, k)
 	if kind == wire.DeleteValue && errors.Is(err, ErrNoValue) && k.sends > 1 {
 		return answer, nil // an earlier attempt has deleted it
 	}
@@ -145,6 +151,48 @@ func (d *Data) write(ctx context.Context, kind wire.Kind, data []byte, opts []Wr
 		err = fmt.Errorf("%w: %w", ErrUncertain, err) // the session has ended before an attempt had its answer
 	}
 	return answer, err
+}
+
+// writeInOrder is roundTripWithTimeout for a write. A member runs the requests of a stream concurrently, so a write with
+// a session first waits for the session's abandoned writes to the same path. These also finish when their stream ends:
+// k then waits for the next attach, after which the leader rejects them.
+func (c *Client) writeInOrder(ctx context.Context, k *call) (*wire.Frame, error) {
+	s, path := k.session, k.frame.Name
+	if s == nil {
+		return c.roundTripWithTimeout(ctx, k)
+	}
+	ctx, cancel := c.withRequestTimeout(ctx)
+	defer cancel()
+	c.mu.Lock()
+	abandoned := slices.Clone(s.abandonedWrites[path])
+	c.mu.Unlock()
+	for _, earlier := range abandoned {
+		select {
+		case <-earlier.done:
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+	answer, err := c.roundTrip(ctx, k)
+	if err != nil {
+		c.trackAbandonedWrite(k)
+	}
+	return answer, err
+}
+
+// trackAbandonedWrite lists a write in its session if it is abandoned and still runs. It closes k.done when k finishes.
+func (c *Client) trackAbandonedWrite(k *call) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !k.abandoned || k.finished {
+		return
+	}
+	writes, path := k.session.abandonedWrites, k.frame.Name
+	writes[path] = append(writes[path], k)
+	k.onFinish = func(*wire.Frame, error) {
+		removeCall(writes, path, k)
+		close(k.done)
+	}
 }
 
 func (d *Data) newValue(f *wire.Frame) Value {
