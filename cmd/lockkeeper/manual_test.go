@@ -144,7 +144,7 @@ func TestManualHasEachPage(t *testing.T) {
 			t.Errorf("%s needs a pattern in manual.go, a title, and a name that no other page has", file)
 			continue
 		}
-		if !slices.ContainsFunc(ignore, func(line string) bool { admits, _ := path.Match(line, "!"+file); return admits }) {
+		if !slices.Contains(ignore, "!"+file) && !slices.Contains(ignore, "!"+path.Dir(file)+"/*.md") {
 			t.Errorf(".dockerignore does not admit %s", file)
 		}
 		for _, link := range relativeLinks(page.Text) {
