@@ -5,7 +5,7 @@
 
   <groupId>io.github.lockkeeper</groupId>
   <artifactId>lockkeeper-client</artifactId>
-  <version>0.12.0</version>
+  <version>0.13.0</version>
 
   <name>Lockkeeper client</name>
   <description>Locks with fencing tokens and notice of their loss, on Apache Curator</description>

@@ -309,7 +309,7 @@ func (r *reader) testUpgradeWhileAMemberIsDown(t *testing.T) {
 	})
 	r.pending.Store("")
 	r.run(t, "kubectl -n locks wait pod --all --for=condition=Ready --timeout=2m\n"+
-		upgradeKeepingValues+"--set image.tag=v0.12.0,updateStrategy=RollingUpdate"+waitForRollOut)
+		upgradeKeepingValues+"--set image.tag=v0.13.0,updateStrategy=RollingUpdate"+waitForRollOut)
 }
 
 // waitForRenewal waits until all members serve the certificate for clients that is in the directory tls.

@@ -26,7 +26,7 @@
     <dependency>
       <groupId>io.github.lockkeeper</groupId>
       <artifactId>lockkeeper-client</artifactId>
-      <version>0.12.0</version>
+      <version>0.13.0</version>
     </dependency>
   </dependencies>
 

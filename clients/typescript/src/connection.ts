@@ -8,7 +8,7 @@ import { memberError, UnauthenticatedError } from "./errors.js";
 import { decode, type Frame, Kind, Writer } from "./wire.js";
 
 // Operators see this with the client's sessions. The version is that of package.json, which a bundle does not contain.
-const CLIENT = "lockkeeper-typescript/0.12.0";
+const CLIENT = "lockkeeper-typescript/0.13.0";
 
 // The smallest limit that a member can have. It applies until HELLO is answered.
 const MIN_FRAME_BYTES = 64 * 1024;

@@ -2,4 +2,4 @@
 package version
 
 // Number is the version of this source tree.
-const Number = "v0.12.0"
+const Number = "v0.13.0"

@@ -13,7 +13,7 @@ The client renews its locks, waits in order of arrival, and reports a loss befor
 PYTEST_DONT_REWRITE (pytest would otherwise treat this package as part of its plugin)
 """
 
-__version__ = "0.12.0"
+__version__ = "0.13.0"
 
 from ._async import AsyncClient, AsyncHold, AsyncObservation, PendingHold
 from ._errors import Error, Held, Lost, Stopped, Unauthenticated, Unavailable
