@@ -14,9 +14,15 @@ patches:
   - target:
       kind: NetworkPolicy
     patch: |
-      # Prometheus may read /metrics at the port "status", without an account.
+      # Prometheus reads /metrics at the port "status", without an account. They name the accounts, so this is a
+      # rule of its own: an overlay that admits the clients of another namespace does not admit them here.
       - op: add
-        path: /spec/ingress/1/ports/-
+        path: /spec/ingress/-
         value:
-          protocol: TCP
-          port: status
+          from:
+            - podSelector:
+                matchLabels:
+                  lockkeeper-client: "true"
+          ports:
+            - protocol: TCP
+              port: status

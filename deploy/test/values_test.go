@@ -81,7 +81,9 @@ func TestChartAdmitsOnlyTheNamedNamespaces(t *testing.T) {
 	}{
 		"accounts alone admit no other namespace":    {"security: {enabled: true}", "billing", client, ""},
 		"a ServiceMonitor alone admits no namespace": {"serviceMonitor: {enabled: true}", "monitoring", nil, ""},
-		"a client in a named namespace connects":     {named, "billing", client, "http status zookeeper"},
+		"a client in a named namespace connects":     {named, "billing", client, "http zookeeper"},
+		"a tenant cannot read the accounts' names":   {named + "\nsecurity: {enabled: true}", "billing", client, "http zookeeper"},
+		"Prometheus may run beside the members":      {"security: {enabled: true}", "locks", client, "http status zookeeper"},
 		"a client beside the members still connects": {named, "locks", client, "http status zookeeper"},
 		"a client needs its label":                   {named, "billing", nil, ""},
 		"a client needs its namespace":               {named, "other", client, ""},

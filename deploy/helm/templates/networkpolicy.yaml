@@ -41,14 +41,13 @@ spec:
         - protocol: TCP
           port: zookeeper
         {{- end }}
-        {{- if include "lockkeeper.hasStatusPort" . }}
-        # Prometheus may read /metrics here, without an account.
-        - protocol: TCP
-          port: status
-        {{- end }}
-    {{- with .Values.networkPolicy.monitoringNamespaces }}
+    {{- if include "lockkeeper.hasStatusPort" . }}
+    # Prometheus reads /metrics here, without an account. They name the accounts, so clientNamespaces have no access.
     - from:
-        {{- range . }}
+        - podSelector:
+            matchLabels:
+              {{- toYaml .Values.networkPolicy.clientLabels | nindent 14 }}
+        {{- range .Values.networkPolicy.monitoringNamespaces }}
         - namespaceSelector:
             matchLabels:
               kubernetes.io/metadata.name: {{ quote . }}
