@@ -64,6 +64,20 @@ func TestLaggingMemberAnswersNothingFromItsOldTree(t *testing.T) {
 	}
 }
 
+func TestLaggingMemberDoesNotReportAGrantedTicketAsWaiting(t *testing.T) {
+	t.Parallel()
+	members := membertest.Start(t, 3)
+	leader, behind := membertest.WaitLeader(t, members...), membertest.WaitFollower(t, members...)
+	holder := acquire(t, leader, lock.Request{Name: "a", TTL: lease.MaxTTL})
+	waiter := enqueue(t, behind, lock.Request{Name: "a", TTL: lease.MaxTTL})
+	resume := membertest.Stall(t, behind)
+	release(t, leader, lock.Release{Name: "a", Session: holder.Session})
+	h, err := behind.Locks.Await(membertest.OnWait(membertest.StepContext(t), resume), waiter.Ticket, 0)
+	if err != nil || h.State != lock.Held {
+		t.Errorf("the ticket has the state %v and the error %v; want it to be held", h.State, err)
+	}
+}
+
 func TestLeaderDecidesWhetherAReleaseClosesAOneShotSession(t *testing.T) {
 	t.Parallel()
 	members := membertest.Start(t, 3)

@@ -156,8 +156,11 @@ func (l *Locker) AwaitNotify(ctx context.Context, text string, wait time.Duratio
 	a.Resume(l.pinned.has(Token(c.Token), text))
 	found := false
 	err = l.store.Find(ctx, func(t *znode.Tree, revision int64) bool {
-		a.Revision, found = revision, a.current().Exists(t)
-		return found
+		c := a.current()
+		a.Revision, found = revision, c.Exists(t)
+		// Without a wait, the caller asks for the state, and another member may have reported the grant already.
+		n, _ := c.Locate(t)
+		return found && (wait != 0 || !c.Kind.Waits(n))
 	})
 	if err != nil {
 		return Hold{}, err
