@@ -73,7 +73,7 @@ func (r *reader) testTwoLostVolumes(t *testing.T) {
 	r.run(t, "sha256sum --check earlier.sha256") // an earlier file can be the only copy of the data
 	r.run(t, "cp "+r.highestRevision(t)+" chosen.snapshot")
 	r.wantSamePods(t, func() {
-		r.wantRefused(t, r.block(t, restoreStep, 0), "(a restore needs --wait)\nNothing is deleted")
+		r.wantRefused(t, r.block(t, restoreStep, 0), "lock-delay is longer\nNothing is deleted")
 		r.wantRefused(t, withWait(r.block(t, restoreStep, 0), "65"), "wait") // without a unit
 	})
 	r.run(t, restore)
