@@ -37,7 +37,8 @@ type appRun struct {
 
 	claimExpires atomic.Bool // a claim has left its hold to expire with the session
 
-	survivorNote string // for the reason of a loss; set before survivorsKnown is closed
+	survivorNote     string       // for the reason of a loss; set before survivorsKnown is closed
+	survivorLoggedAt atomic.Int64 // the minute, counted from 1970, of the last refusal of a survivor in the log
 
 	holds          *requestHolds  // the locks, election terms and permits that the application's requests have acquired
 	wg             sync.WaitGroup // counts the run's requests
@@ -132,6 +133,9 @@ func (run *appRun) openSession(ctx context.Context) (*sdk.Session, error) {
 // maintainClaims holds the claims until the run ends.
 func (run *appRun) maintainClaims() {
 	defer close(run.claimsEnded)
+	if len(run.sidecar.claims) > 0 {
+		run.awaitUnknownSurvivors()
+	}
 	var wg sync.WaitGroup
 	for _, c := range run.sidecar.claims {
 		run.runningClaims.Store(c.Name, nil)

@@ -42,6 +42,7 @@ package sidecar
 //
 //	claim.go           acquires a claim, holds it, and acquires it again
 //	stepdown.go        gives a claim up once the application no longer relies on it
+//	survivors.go       confirms no claim to a worker of an earlier run
 //	restart.go         reports the loss of claims that the sidecar held before its restart
 //	lockdelay.go       checks that the members accept a claim's lock-delay
 //	hook.go            runs the on-gain and on-loss hooks

@@ -48,8 +48,14 @@ func (run *appRun) approveGrant(ctx context.Context, p *proxyRequest, reports []
 			continue
 		}
 		if c := run.sidecar.findClaim(r.Name); c != nil && kind != Semaphore { // a claim watches its own hold
+			if !p.changesNothing() {
+				continue
+			}
+			if err := run.refuseSurvivor(ctx); err != nil {
+				return err
+			}
 			ttl := max(session.TTL(), time.Duration(r.TTLMS)*time.Millisecond) // a keepalive can raise it
-			if p.changesNothing() && !c.confirmKeepAlive(r.Token, time.Now().Add(ttl)) {
+			if !c.confirmKeepAlive(r.Token, time.Now().Add(ttl)) {
 				return cmp.Or(context.Cause(run.ctx), errSteppedDown)
 			}
 			continue

@@ -119,7 +119,7 @@ func (s *sidecar) claimHandler(kind Kind, tokenOnly, confirms bool) http.Handler
 		}
 		state := probe.Hold{Kind: string(kind), Name: found[0].Name}
 		if hold := found[0].currentHold(); hold != nil {
-			if token, deadline := int64(hold.Token()), hold.Deadline(); !confirms || found[0].confirmPoll(hold, deadline) {
+			if token, deadline := int64(hold.Token()), hold.Deadline(); !confirms || found[0].confirmPoll(r.Context(), hold, deadline) {
 				state.Token, state.Deadline = token, deadline
 			}
 		}

@@ -46,7 +46,7 @@ func (s *sidecar) openListeners(ctx context.Context, fail context.CancelCauseFun
 			return servers, addrs, fmt.Errorf("listen: %w", err)
 		}
 		s.warnOfFewConns()
-		addrs.Listen = l.Addr().String()
+		s.appAddr, addrs.Listen = l.Addr(), l.Addr().String()
 		if socket != "" {
 			addrs.Listen = unixPrefix + socket
 		}
@@ -96,9 +96,11 @@ func (s *sidecar) startServer(
 		Handler:           limited.TakeTurns(h),
 		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
 		BaseContext: func(net.Listener) context.Context { return ctx },
-		ConnContext: callers.connContext,
-		ConnState:   limited.ConnState,
-		ErrorLog:    slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
+		ConnContext: func(ctx context.Context, conn net.Conn) context.Context {
+			return callers.connContext(context.WithValue(ctx, connKey{}, idleconn.Unwrap(conn)), conn)
+		},
+		ConnState: limited.ConnState,
+		ErrorLog:  slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
 	}}
 	srv.wg.Go(func() {
 		if err := srv.server.Serve(limited); !errors.Is(err, http.ErrServerClosed) {

@@ -292,7 +292,7 @@ func (s *sidecar) refuseUnanswered(w http.ResponseWriter, err error) {
 	switch {
 	case errors.Is(err, errSessionLost):
 		refuseLost(w, "session_lost", err)
-	case errors.Is(err, errHoldLost), errors.Is(err, errMaxHold), errors.Is(err, errSteppedDown):
+	case errors.Is(err, errHoldLost), errors.Is(err, errMaxHold), errors.Is(err, errSteppedDown), errors.Is(err, errSurvivor):
 		refuseLost(w, "hold_lost", err)
 	case errors.Is(err, context.Canceled):
 		refuse(w, http.StatusServiceUnavailable, "uncertain", "the connection was closed before the answer", "keep both of its directions open until the answer arrives")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -40,7 +41,8 @@ type sidecar struct {
 
 	stop <-chan struct{} // closed when the context of Run has ended, or a listener has failed
 
-	identity      string // see identityAt; set before the SDK client connects
+	appAddr       net.Addr // of the application's listener; nil: it is off
+	identity      string   // see identityAt; set before the SDK client connects
 	sessions      sessionHistory
 	closing       sync.WaitGroup // counts the runs that have ended, until their sessions are closed
 	warnedOfWatch sync.Once      // see warnOfUnlimitedHold

@@ -28,10 +28,12 @@ type confirmedTime struct {
 	ended int64 // the token of the last hold that has ended
 }
 
-// confirmPoll records the safe time of /leader or /held. It returns false if the hold or the application's process has ended.
-func (c *claim) confirmPoll(hold *sdk.Hold, deadline time.Time) bool {
+// confirmPoll records the safe time of /leader or /held. It returns false if the hold or the application's process has ended,
+// or if the caller has survived an earlier one.
+func (c *claim) confirmPoll(ctx context.Context, hold *sdk.Hold, deadline time.Time) bool {
 	run, until := c.sidecar.currentAppRun(), c.safeTime(hold, deadline)
-	return run != nil && run.app.IsPresent() && c.confirmed.extend(&c.confirmed.times.polled, int64(hold.Token()), until)
+	return run != nil && run.refuseSurvivor(ctx) == nil && run.app.IsPresent() &&
+		c.confirmed.extend(&c.confirmed.times.polled, int64(hold.Token()), until)
 }
 
 // safeTime returns the time that a poll or a signal confirms now. The application may take the grace and the lock-delay to

@@ -128,6 +128,14 @@ func (c *conn) Close() error {
 	return err
 }
 
+// Unwrap returns the connection that [Set.Track] was given, or c if it is not tracked.
+func Unwrap(c net.Conn) net.Conn {
+	if tracked, ok := c.(*conn); ok {
+		return tracked.Conn
+	}
+	return c
+}
+
 // CloseWrite lets net/http end a connection with an unread body without a reset, which could discard the response.
 func (c *conn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {

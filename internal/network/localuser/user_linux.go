@@ -50,32 +50,42 @@ const (
 
 // userOf returns the id of the user who owns the other end of a TCP connection within this machine.
 func userOf(conn net.Conn) (int, error) {
+	socket, err := findOtherEnd(conn)
+	if err != nil {
+		return 0, err
+	}
+	if socket.UID == overflowUser() && !mapsAllUsers() {
+		return 0, fmt.Errorf("%w, because all of them have the id %d", ErrUnmapped, socket.UID)
+	}
+	return int(socket.UID), nil
+}
+
+// findOtherEnd returns the kernel's description of the other end of a TCP connection within this machine.
+func findOtherEnd(conn net.Conn) (socketResponse, error) {
 	client, _ := conn.RemoteAddr().(*net.TCPAddr)
 	server, _ := conn.LocalAddr().(*net.TCPAddr)
 	if client == nil || server == nil {
-		return 0, errors.New("it does not use TCP")
+		return socketResponse{}, errors.New("it does not use TCP")
 	}
 	resp, err := findSocket(client, server)
 	if errors.Is(err, unix.ENOENT) {
 		// A kernel without the module tcp_diag gives the same response as one that does not find the socket. Any other
 		// kernel finds this process's end of the connection, or else its listener.
 		if _, err = findSocket(server, client); err == nil {
-			return 0, ErrClosed
+			return resp, ErrClosed
 		}
 	}
 	switch {
 	case errors.Is(err, unix.EMFILE), errors.Is(err, unix.ENFILE), errors.Is(err, unix.ENOMEM), errors.Is(err, unix.ENOBUFS):
-		return 0, fmt.Errorf("ask the kernel: %w", err)
+		return resp, fmt.Errorf("ask the kernel: %w", err)
 	case err != nil:
-		return 0, fmt.Errorf("%w (%w)", ErrUnsupported, err)
+		return resp, fmt.Errorf("%w (%w)", ErrUnsupported, err)
 	case resp.Inode == 0, int(binary.BigEndian.Uint16(resp.ID.RemotePort[:])) != server.Port:
 		// A closed socket has no inode, and the kernel may report root as its user. If the socket is gone, the kernel
 		// reports a listener at the same port instead.
-		return 0, ErrClosed
-	case resp.UID == overflowUser() && !mapsAllUsers():
-		return 0, fmt.Errorf("%w, because all of them have the id %d", ErrUnmapped, resp.UID)
+		return resp, ErrClosed
 	}
-	return int(resp.UID), nil
+	return resp, nil
 }
 
 // overflowUser returns the id that the kernel reports for each user whom this process's user namespace does not map.

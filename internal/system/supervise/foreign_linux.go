@@ -45,18 +45,52 @@ func (p Process) FindOrphan(restarted int) int {
 		return p.PID
 	}
 	for range 2 { // one search misses the child of an orphan that forks and exits meanwhile
-		members := p.readRelatives()
-		for pid, member := range members {
-			start, known := member.startTime()
-			isOlder := !known || start < p.Start || start == p.Start && slices.Contains(p.Ancestors, pid)
-			_, hasParent := members[member.parent]
-			isIgnored := pid == os.Getpid() || pid == restarted && !p.leads(member.group, member.session)
-			if !isIgnored && !isOlder && (!hasParent || member.parent == 1) {
-				return pid
-			}
+		if orphans := p.findOrphans(restarted); len(orphans) > 0 {
+			return orphans[0]
 		}
 	}
 	return 0
+}
+
+// findOrphans searches once for all the orphans of [Process.FindOrphan].
+func (p Process) findOrphans(restarted int) (orphans []int) {
+	members := p.readRelatives()
+	for pid, member := range members {
+		start, known := member.startTime()
+		isOlder := !known || start < p.Start || start == p.Start && slices.Contains(p.Ancestors, pid)
+		_, hasParent := members[member.parent]
+		isIgnored := pid == os.Getpid() || pid == restarted && !p.leads(member.group, member.session)
+		if !isIgnored && !isOlder && (!hasParent || member.parent == 1) {
+			orphans = append(orphans, pid)
+		}
+	}
+	return orphans
+}
+
+// FindSurvivors returns the ids of the earlier processes that still run, of their orphans, and of the descendants of both. It
+// leaves out the process with the id current, the calling process, and what descends from them.
+func FindSurvivors(earlier []Process, current int) (survivors []int) {
+	var found []int
+	for _, p := range earlier {
+		if !p.HasEnded() {
+			found = append(found, p.PID)
+		}
+		for range 2 { // as in FindOrphan
+			found = append(found, p.findOrphans(current)...)
+		}
+	}
+	found = slices.DeleteFunc(found, func(pid int) bool { return slices.Contains(FindProcess(pid).Ancestors, current) })
+	children := snapshotChildren() // the kernel's list can omit a child while another exits
+	for seen := map[int]bool{current: true, os.Getpid(): true}; len(found) > 0; found = found[1:] {
+		if pid := found[0]; !seen[pid] {
+			seen[pid] = true
+			found = append(found, children(pid)...)
+			if p, ok := readProcess(pid); ok && !p.zombie {
+				survivors = append(survivors, pid)
+			}
+		}
+	}
+	return survivors
 }
 
 // leads reports whether p has founded this process group or this session, also after it was found.

@@ -13,6 +13,9 @@ func (Process) isZombieOrReplaced() bool { return false }
 // FindOrphan returns 0: it needs Linux.
 func (Process) FindOrphan(int) int { return 0 }
 
+// FindSurvivors returns nil: it needs Linux.
+func FindSurvivors([]Process, int) []int { return nil }
+
 // SessionMembers returns nil: it needs Linux.
 func (Process) SessionMembers() []int { return nil }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockkeeper/lockkeeper/internal/system/clock"
+	"github.com/lockkeeper/lockkeeper/internal/system/supervise"
 )
 
 // survivorGrace is the time that survivors get to exit. In a clean stop, workers often exit just after their master.
@@ -94,6 +95,19 @@ func (app *Instance) AwaitSurvivors() int {
 		return 0
 	}
 	return app.findSurvivor()
+}
+
+// EarlierSurvivors returns the ids of the processes that earlier instances have left behind, and that still run.
+func (app *Instance) EarlierSurvivors() []int {
+	s := app.processes
+	if s == nil || len(s.earlier) == 0 || s.earlierEnded.Load() {
+		return nil
+	}
+	survivors := supervise.FindSurvivors(s.earlier, s.watched.PID)
+	if len(survivors) == 0 {
+		s.earlierEnded.Store(true)
+	}
+	return survivors
 }
 
 // Signal sends a signal to the watched process and its successors, but never to a process that started after its exit.

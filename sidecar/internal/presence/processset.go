@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -23,6 +24,9 @@ type processSet struct {
 
 	// earlier has the processes of earlier instances whose workers still ran when this instance began.
 	earlier []supervise.Process
+
+	// earlierEnded is true once a search has found none of those workers. No new one can appear then.
+	earlierEnded atomic.Bool
 
 	// users has the ids of the users that the processes were seen with. None is removed, because a worker that has outlived its
 	// master must still release its locks. So the set shares the map with the previous set if earlier is not empty.
