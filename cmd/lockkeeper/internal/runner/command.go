@@ -202,10 +202,7 @@ func (w *watcher) handleReport(r supervise.Report) error {
 			w.started = time.Time{}
 			return w.lostBeforeStart()
 		}
-		if r.Errno == syscall.ENOEXEC && hasByteOrderMark(w.cfg.program) {
-			return programError(w.cfg.Command[0], errByteOrderMark)
-		}
-		return programError(w.cfg.Command[0], r.Errno)
+		return w.cfg.startError(r.Errno)
 	case supervise.Stopped:
 		w.onStopped(r.Signal)
 	case supervise.Ending:
@@ -291,6 +288,9 @@ func (c *Config) lookUpProgram() error {
 	if err == nil || errors.Is(err, exec.ErrDot) { // PATH may include the working directory
 		c.program, c.nested = path, isNested(path, c.Command[1:])
 		if c.Once != nil { // under the lock, the error would make healthy machines skip the job
+			if hasUnknownFormat(path) {
+				return c.startError(syscall.ENOEXEC)
+			}
 			return lookUpInterpreter(path)
 		}
 		return checkLineEnds(path) // a missing interpreter may be one that the present holder is installing
@@ -299,6 +299,14 @@ func (c *Config) lookUpProgram() error {
 		err = outer.Err
 	}
 	return programError(c.Command[0], err)
+}
+
+// startError explains why the kernel does not start the command.
+func (c *Config) startError(errno syscall.Errno) error {
+	if errno == syscall.ENOEXEC && hasByteOrderMark(c.program) {
+		return programError(c.Command[0], errByteOrderMark)
+	}
+	return programError(c.Command[0], errno)
 }
 
 // programError explains why a program cannot run, with the exit code that shells use.
