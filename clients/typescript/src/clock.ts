@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 import * as timers from "node:timers";
 import { runInNewContext } from "node:vm";
@@ -13,51 +12,23 @@ export const CLOCK_INTERVAL_MS = 250;
 // Date.now counts whole milliseconds. Without a threshold, frequent readings would add up its rounding errors.
 const MIN_SUSPENSION_MS = 5;
 
-// Deno would ask its user for the permission to read the file.
-const HAS_UPTIME = process.platform === "linux" && !("Deno" in globalThis);
-const UPTIME_RESOLUTION_MS = 10;
-
-// The uptime's lead over performance.now, as far as it is older than the client, or has been counted as suspended time.
-let knownLeadMs = readUptime() - performance.now();
 let lastMonotonic = performance.now();
 let lastWall = wallClock();
 let suspendedMs = 0;
 
 /**
  * Returns milliseconds since the start of the process, including the time that its machine was suspended.
- * performance.now stands still during that time, but the wall clock continues. Setting the wall clock back has no
- * effect. Without Linux's uptime, setting it forward ends holds early, which is safe.
+ * performance.now stands still during that time, but the wall clock continues. So setting the wall clock forward ends
+ * holds early, which is safe, and setting it back has no effect.
  */
 export function now(): number {
   const monotonic = performance.now();
   const wall = wallClock();
   const missed = wall - lastWall - (monotonic - lastMonotonic);
-  if (missed > MIN_SUSPENSION_MS) suspendedMs += suspendedPartOf(missed, monotonic);
+  if (missed > MIN_SUSPENSION_MS) suspendedMs += missed;
   lastMonotonic = monotonic;
   lastWall = wall;
   return monotonic + suspendedMs;
-}
-
-/**
- * Returns how much of the wall clock's jump can have been a suspension. The uptime includes suspensions, and cannot be
- * set. Each rounding and delay here makes the result larger, so that no suspended time is missed.
- */
-function suspendedPartOf(jumpMs: number, monotonicBefore: number): number {
-  const uptime = readUptime();
-  const atMostMs = uptime + UPTIME_RESOLUTION_MS - monotonicBefore - knownLeadMs;
-  if (Number.isNaN(atMostMs) || atMostMs < 0) return jumpMs; // some sandboxes show an uptime that stands still
-  const partMs = Math.min(jumpMs, atMostMs);
-  knownLeadMs = Math.min(knownLeadMs + partMs, uptime - performance.now());
-  return partMs;
-}
-
-/** Returns Linux's CLOCK_BOOTTIME in milliseconds, rounded down, or NaN. That is too slow for each reading of the clock. */
-function readUptime(): number {
-  try {
-    return HAS_UPTIME ? Number.parseFloat(readFileSync("/proc/uptime", "ascii")) * 1000 : NaN;
-  } catch {
-    return NaN;
-  }
 }
 
 /** Like now, but never jumps forward with the wall clock. It measures a grace or a lock-delay, which must not end early. */

@@ -79,10 +79,10 @@ for (const [name, end] of [
 }
 
 test("a process whose session is lost exits without waiting for its grace", async (t) => {
-  const source = `import { suspend } from "./test/wallclock.js";
+  const source = `import { moveWallClock } from "./test/wallclock.js";
     const work = () => AbortSignal.abort().throwIfAborted();
     await new Lockkeeper({ graceMs: 600_000 }).request("lost in grace", work).catch(() => undefined);
-    suspend(15_000);`;
+    moveWallClock(15_000);`;
   assert.equal(await startProgram(t, member, source, "--import=./test/wallclock.js").exitCode, 0);
   assert.equal((await newClient(t, member).holders("lost in grace")).length, 1);
 });
@@ -121,13 +121,13 @@ test("the close of a session after its lock-delay keeps no process whose attempt
   // With this TTL, an ordinary attempt lasts 5 s.
   const source = `import { once } from "node:events";
     import { setTimeout as sleep } from "node:timers/promises";
-    import { suspend } from "./test/wallclock.js";
+    import { moveWallClock } from "./test/wallclock.js";
     const hold = await new Lockkeeper({ ttlMs: 60_000 }).lock("dropped", { lockDelayMs: 1 });
     const outage = once(process, "SIGUSR2");
     console.log("held");
     await outage;
     const lost = once(hold.signal, "abort");
-    suspend(60_000);
+    moveWallClock(60_000);
     await lost;
     await hold.release().catch(() => undefined);
     await sleep(500);

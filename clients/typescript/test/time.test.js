@@ -1,4 +1,4 @@
-import { moveWallClock, suspend, uptime } from "./wallclock.js"; // before the client loads
+import { moveWallClock } from "./wallclock.js"; // before the client loads
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -63,7 +63,7 @@ for (const [name, check] of Object.entries(checks)) {
   test(`after a suspension, ${name} reports the loss before any timer runs`, async (t) => {
     const hold = await newClient(t, member).lock(`suspended/${name}`);
     const { signal } = hold;
-    suspend(HOUR_MS);
+    moveWallClock(HOUR_MS);
     await check(hold, signal);
   });
 }
@@ -74,14 +74,14 @@ test("after a suspension, the signals abort by themselves, and a listener sees n
   const seen = [];
   holds.forEach((hold, i) => hold.signal.addEventListener("abort", () => seen.push(holds[1 - i].signal.aborted)));
   const noticed = aborted(holds[0].signal);
-  suspend(HOUR_MS);
+  moveWallClock(HOUR_MS);
   await noticed;
   assert.deepEqual(seen, [true, true]);
 });
 
 test("the safe time is the granted TTL, less the drift", async (t) => {
   const hold = await newClient(t, member, { ttlMs: 2 * HOUR_MS }).lock("granted"); // a member grants at most an hour
-  suspend(0.9991 * HOUR_MS);
+  moveWallClock(0.9991 * HOUR_MS);
   assert.throws(hold.check, expired);
 });
 
@@ -89,12 +89,12 @@ test("a repeated OPEN counts from its first attempt", async (t) => {
   let opens = 0;
   const relay = await startFrameRelay(member, ({ kind, id }) => {
     const isFirstOpen = kind === Kind.OPEN && ++opens === 1;
-    if (isFirstOpen) suspend(HOUR_MS / 4);
+    if (isFirstOpen) moveWallClock(HOUR_MS / 4);
     if (isFirstOpen || kind === Kind.TOUCH || kind === Kind.ATTACH)
       return { kind: Kind.ERROR, id, code: "too_many_requests" };
   });
   const hold = await newClient(t, relay, { ttlMs: HOUR_MS }).lock("reopened");
-  suspend((3 * HOUR_MS) / 4);
+  moveWallClock((3 * HOUR_MS) / 4);
   assert.throws(hold.check, expired);
 });
 
@@ -103,19 +103,19 @@ test("an answer after the safe time renews nothing", async (t) => {
   const relay = await startFrameRelay(member, ({ kind, id }) => {
     if (!late || (kind !== Kind.TOUCH && kind !== Kind.ATTACH)) return;
     late = false;
-    suspend(HOUR_MS / 2);
+    moveWallClock(HOUR_MS / 2);
     return { kind: Kind.OK, id };
   });
   const hold = await newClient(t, relay, { ttlMs: HOUR_MS }).lock("late");
   late = true;
-  suspend(HOUR_MS / 2);
+  moveWallClock(HOUR_MS / 2);
   await aborted(hold.signal);
 });
 
 test("at the safe time, the client closes the session's stream", async (t) => {
   const relay = await startRelay(member);
   const hold = await newClient(t, relay, { ttlMs: HOUR_MS }).lock("stream");
-  suspend(HOUR_MS);
+  moveWallClock(HOUR_MS);
   assert.throws(hold.check, expired);
   await eventually(() => assert(relay.isIdle()));
 });
@@ -128,7 +128,7 @@ test("once writes nothing without its lock when the job may be forgotten", async
   ]) {
     const name = `forget/${tookMs}`;
     const work = async () => {
-      suspend(tookMs);
+      moveWallClock(tookMs);
       await member.untilQueue(name, []);
     };
     await assert.rejects(locks.once(name, { gapMs: 1, forget: true, maxHoldMs: 90_000 }, work), LostError);
@@ -143,7 +143,7 @@ test("a suspension counts for maxHoldMs, and the lock is freed although the work
     await locks.lock("limit/1", { maxHoldMs: 100_000 }),
     await locks.lock("limit/2", { maxHoldMs: 100_000 }),
   ];
-  suspend(101_000); // the wall clock has whole milliseconds
+  moveWallClock(101_000); // the wall clock has whole milliseconds
   assert.throws(checked.check, { cause: "max_hold" });
   await member.untilQueue("limit/2", []);
   await assert.rejects(forgotten.release(), { cause: "max_hold" });
@@ -157,7 +157,7 @@ test("after the loss of one of several locks, maxHoldMs still frees the others",
   await member.forceRelease("rest/1");
   await aborted(hold.signal);
   await member.untilQueue("rest/2", ["me"]);
-  suspend(100_000);
+  moveWallClock(100_000);
   await member.untilQueue("rest/2", []);
   await assert.rejects(hold.release(), { message: /^"rest\/1" is lost: forced/ });
 });
@@ -188,7 +188,7 @@ test("an outage is logged once a minute, with its reason, while a call waits", a
   const waiting = locks.lock("outage");
   for (const count of [1, 2]) {
     await eventually(() => {
-      if (warnings.length < count) suspend(1000);
+      if (warnings.length < count) moveWallClock(1000);
       assert.equal(warnings.length, count);
     });
   }
@@ -213,51 +213,16 @@ test("setting the wall clock back neither ends a hold nor hides a suspension", a
   const hold = await newClient(t, member).lock("back");
   moveWallClock(-2 * HOUR_MS);
   hold.check();
-  suspend(HOUR_MS);
+  moveWallClock(HOUR_MS);
   assert.throws(hold.check, expired);
 });
-
-if (process.platform === "linux") {
-  test("setting the wall clock forward neither ends a hold nor hides a suspension", async (t) => {
-    const hold = await newClient(t, member, { ttlMs: HOUR_MS }).lock("forward");
-    moveWallClock(2 * HOUR_MS);
-    hold.check();
-    suspend(HOUR_MS / 2);
-    moveWallClock(2 * HOUR_MS);
-    hold.check();
-    suspend(HOUR_MS / 2);
-    assert.throws(hold.check, expired);
-  });
-
-  test("a suspension counts if it begins just before the client reads the uptime", (t) => {
-    const { read } = uptime;
-    t.mock.method(uptime, "read").mock.mockImplementationOnce(() => (suspend(HOUR_MS), read()));
-    const began = now();
-    moveWallClock(1000);
-    now();
-    assert(now() - began >= HOUR_MS - 1); // the wall clock has whole milliseconds
-  });
-}
-
-for (const [name, read] of Object.entries({
-  "is unreadable": () => assert.fail("no access"),
-  "is empty": () => "",
-  "stands still": () => "0.00 0.00\n",
-})) {
-  test(`if the uptime ${name}, the wall clock alone shows a suspension`, async (t) => {
-    const hold = await newClient(t, member).lock(`uptime/${name}`);
-    t.mock.method(uptime, "read", read);
-    moveWallClock(HOUR_MS);
-    assert.throws(hold.check, expired);
-  });
-}
 
 test("a lost session is closed only when the program has released its holds, and its waiter queues again", async (t) => {
   const locks = newClient(t, member, { ttlMs: HOUR_MS });
   const hold = await locks.lock("again", { owner: "holder" });
   const waiting = locks.lock("again", { owner: "waiter" });
   await member.untilQueue("again", ["holder", "waiter"]);
-  suspend(HOUR_MS);
+  moveWallClock(HOUR_MS);
   await member.untilQueue("again", ["holder", "waiter", "waiter"]);
   await assert.rejects(hold.release(), expired);
   assert((await waiting).token > hold.token);
@@ -269,9 +234,9 @@ test("the longest lock-delay counts if a listener releases all holds, and the wa
   const holds = [await locks.lock("delay/none"), await locks.lock("delay/long", { lockDelayMs: 1000 })];
   holds[0].signal.addEventListener("abort", () => holds.toReversed().forEach((hold) => void hold.release()));
   const began = performance.now();
-  suspend(HOUR_MS);
+  moveWallClock(HOUR_MS);
   assert.throws(holds[0].check, expired);
-  suspend(HOUR_MS);
+  moveWallClock(HOUR_MS);
   await locks.request("delay/none", () => assert(performance.now() - began >= 1000));
 });
 
@@ -280,7 +245,7 @@ test("the client reports a loss after the TTL, and closes the session after the 
     const locks = newClient(t, member, { ttlMs: HOUR_MS / 2, graceMs: 1000 });
     const hold = await locks.lock("lost/grace", { lockDelayMs });
     const began = performance.now();
-    suspend(0.9991 * (HOUR_MS / 2));
+    moveWallClock(0.9991 * (HOUR_MS / 2));
     await assert.rejects(hold.release(), expired);
     await locks.request("lost/grace", () => assert(performance.now() - began >= 1000 + lockDelayMs));
   }
@@ -288,9 +253,9 @@ test("the client reports a loss after the TTL, and closes the session after the 
 
 test("if the member grants less than the TTL and the grace, the safe time leaves room for the grace", async (t) => {
   const hold = await newClient(t, member, { ttlMs: HOUR_MS, graceMs: HOUR_MS / 4 }).lock("granted/grace");
-  suspend(0.7 * HOUR_MS);
+  moveWallClock(0.7 * HOUR_MS);
   hold.check();
-  suspend(0.05 * HOUR_MS);
+  moveWallClock(0.05 * HOUR_MS);
   assert.throws(hold.check, expired);
 });
 
@@ -299,7 +264,7 @@ test("close waits for the grace and frees the lock, also if the session is lost 
   await locks.lock("lost/closing");
   const began = performance.now();
   const closed = locks.close();
-  suspend(HOUR_MS / 2);
+  moveWallClock(HOUR_MS / 2);
   await closed;
   assert(performance.now() - began >= 1000);
   assert.deepEqual(await newClient(t, member).holders("lost/closing"), []);
@@ -309,7 +274,7 @@ test("a job to forget fails if it has waited for so long that its last run may b
   const locks = newClient(t, member, { ttlMs: HOUR_MS, requestTimeoutMs: HOUR_MS });
   const callAndWait = (ms) => {
     const call = locks.once(`forget/${ms}`, { gapMs: 1, forget: true }, () => undefined);
-    suspend(ms);
+    moveWallClock(ms);
     return call;
   };
   assert.equal(await callAndWait(200_000), true);
@@ -324,7 +289,7 @@ test("a grant that arrives after the safe time is not used", async (t) => {
   const waiting = locks.lock("stale", { owner: "me" });
   await relay.untilKept(Buffer.from("/stale").toString("base64url")); // a part of the grant's ticket
   const { token } = (await member.get("locks/stale")).holder;
-  suspend(HOUR_MS);
+  moveWallClock(HOUR_MS);
   relay.deliver();
   assert((await waiting).token > token);
 });
@@ -335,7 +300,7 @@ test("a release that began in time succeeds, even if its session expires before 
   relay.refusing = true;
   relay.cut();
   const released = hold.release();
-  suspend(HOUR_MS);
+  moveWallClock(HOUR_MS);
   await released;
   relay.refusing = false;
   await member.untilQueue("unanswered", []);

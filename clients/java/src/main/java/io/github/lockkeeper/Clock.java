@@ -9,8 +9,6 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 
 /** Measures time, and runs the library's timers. */
 final class Clock {
-    private static final Uptime UPTIME = new Uptime("/proc/uptime"); // older than every Moment
-    private static final long MAX_ROUNDING_NANOS = MILLISECONDS.toNanos(5); // not worth reading the uptime
     private static final ScheduledThreadPoolExecutor TIMERS =
             new ScheduledThreadPoolExecutor(1, task -> daemon("lockkeeper-timer", task));
 
@@ -21,23 +19,19 @@ final class Clock {
         TIMERS.setRemoveOnCancelPolicy(true);
     }
 
-    /** A point in time by two clocks. The monotonic one stops while the machine is suspended; the other can be set. */
-    record Moment(long monotonicNanos, long wallMillis, Uptime uptime) {
-        /** Returns the time since this moment. The time of day counts as far as a suspension can explain its lead. */
+    /** A point in time by two clocks. The monotonic one stops while the machine is suspended; the other can go back. */
+    record Moment(long monotonicNanos, long wallMillis) {
+        /** Returns the time since this moment, by the clock that has advanced more. */
         long ageNanos() {
             long wallNanos = MILLISECONDS.toNanos(System.currentTimeMillis() - wallMillis);
-            long awakeNanos = System.nanoTime() - monotonicNanos;
-            if (wallNanos <= awakeNanos + MAX_ROUNDING_NANOS) {
-                return Math.max(awakeNanos, wallNanos);
-            }
-            return awakeNanos + Math.min(wallNanos - awakeNanos, uptime.maxSuspendedNanos());
+            return Math.max(System.nanoTime() - monotonicNanos, wallNanos);
         }
     }
 
     private Clock() {}
 
     static Moment now() {
-        return new Moment(System.nanoTime(), System.currentTimeMillis(), UPTIME);
+        return new Moment(System.nanoTime(), System.currentTimeMillis());
     }
 
     /** Runs a task later. It must not block. */

@@ -149,4 +149,12 @@ class LossTest extends Fixture {
         assertEquals(0, holder.finish());
         assertEquals(Long.toString(next.token()), member().get("locks/" + name).field("token"));
     }
+
+    @Test
+    void timeInWhichTheMachineWasSuspendedCounts() {
+        var beforeSuspend = new Clock.Moment(System.nanoTime(), System.currentTimeMillis() - 3_600_000);
+        assertTrue(beforeSuspend.ageNanos() > 3_500e9);
+        var beforeClockWasSetBack = new Clock.Moment(System.nanoTime() - 1_000, Long.MAX_VALUE);
+        assertTrue(beforeClockWasSetBack.ageNanos() >= 1_000);
+    }
 }
