@@ -1,6 +1,7 @@
 package localuser
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -59,11 +60,19 @@ func openFiles(pid int) (files []string, err error) {
 		}
 		files = append(files, file)
 	}
-	if err == nil || errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ESRCH) {
+	if err == nil || isGone(err) || hasExited(pid) {
 		return files, nil
 	}
 	return nil, fmt.Errorf("read the open files of process %d: %w", pid, err)
 }
+
+// hasExited reports whether a process has given up its memory. From then on, only root may read its open files.
+func hasExited(pid int) bool {
+	sizes, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "statm"))
+	return isGone(err) || bytes.HasPrefix(sizes, []byte("0 "))
+}
+
+func isGone(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ESRCH) }
 
 func findOpener(conn *net.UnixConn, pids []int) (int, error) {
 	raw, err := conn.SyscallConn()
