@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -45,22 +46,26 @@ func (p Process) FindOrphan(restarted int) int {
 		return p.PID
 	}
 	for range 2 { // one search misses the child of an orphan that forks and exits meanwhile
-		if orphans := p.findOrphans(restarted); len(orphans) > 0 {
+		if orphans := p.findOrphans(p.readRelatives(), restarted); len(orphans) > 0 {
 			return orphans[0]
 		}
 	}
 	return 0
 }
 
-// findOrphans searches once for all the orphans of [Process.FindOrphan].
-func (p Process) findOrphans(restarted int) (orphans []int) {
-	members := p.readRelatives()
-	for pid, member := range members {
+// findOrphans returns all the orphans of [Process.FindOrphan] among these processes.
+func (p Process) findOrphans(processes map[int]process, restarted int) (orphans []int) {
+	isMember := func(entry process) bool { return !entry.zombie && p.isRelated(entry.group, entry.session) }
+	for pid, member := range processes {
+		if !isMember(member) {
+			continue
+		}
 		start, known := member.startTime()
-		isOlder := !known || start < p.Start || start == p.Start && slices.Contains(p.Ancestors, pid)
-		_, hasParent := members[member.parent]
+		isForerunner := slices.Contains(p.Ancestors, pid) || pid == p.Group && pid != p.PID // p may have been an orphan itself
+		isOlder := !known || start < p.Start || start == p.Start && isForerunner
+		parent, isListed := processes[member.parent]
 		isIgnored := pid == os.Getpid() || pid == restarted && !p.leads(member.group, member.session)
-		if !isIgnored && !isOlder && (!hasParent || member.parent == 1) {
+		if !isIgnored && !isOlder && (!isListed || !isMember(parent) || member.parent == 1) {
 			orphans = append(orphans, pid)
 		}
 	}
@@ -68,49 +73,70 @@ func (p Process) findOrphans(restarted int) (orphans []int) {
 }
 
 // FindSurvivors returns the ids of the earlier processes that still run, of their orphans, and of the descendants of both. It
-// leaves out the process with the id current, the calling process, and what descends from them.
-func FindSurvivors(earlier []Process, current int) (survivors []int) {
+// leaves out current, the calling process, and what descends from them.
+//
+// A wrapper or a start script gives each start the same process group. So an orphan that current may have left, or that may have
+// been started with it, counts only if it started before restart, which is a time since the machine's start.
+func FindSurvivors(earlier []Process, current Process, restart time.Duration) (survivors []int) {
+	processes, children := map[int]process{}, map[int][]int{} // the kernel's list can omit a child while another exits
+	for range 2 {                                             // as in FindOrphan
+		for _, pid := range numericNames("/proc") {
+			if _, isRead := processes[pid]; isRead {
+				continue
+			}
+			if p, ok := readProcess(pid); ok {
+				processes[pid], children[p.parent] = p, append(children[p.parent], pid)
+			}
+		}
+	}
+	isNew := func(pid int) bool {
+		p := processes[pid]
+		start, _ := p.startTime()
+		return start+clockTick > restart && current.isRelated(p.group, p.session)
+	}
 	var found []int
 	for _, p := range earlier {
 		if !p.HasEnded() {
 			found = append(found, p.PID)
 		}
-		for range 2 { // as in FindOrphan
-			found = append(found, p.findOrphans(current)...)
-		}
+		found = append(found, slices.DeleteFunc(p.findOrphans(processes, current.PID), isNew)...)
 	}
-	found = slices.DeleteFunc(found, func(pid int) bool { return slices.Contains(FindProcess(pid).Ancestors, current) })
-	children := snapshotChildren() // the kernel's list can omit a child while another exits
-	for seen := map[int]bool{current: true, os.Getpid(): true}; len(found) > 0; found = found[1:] {
-		if pid := found[0]; !seen[pid] {
-			seen[pid] = true
-			found = append(found, children(pid)...)
-			if p, ok := readProcess(pid); ok && !p.zombie {
-				survivors = append(survivors, pid)
+	seen := map[int]bool{os.Getpid(): true}
+	visit := func(pids ...int) (running []int) {
+		for ; len(pids) > 0; pids = pids[1:] {
+			if pid := pids[0]; !seen[pid] {
+				seen[pid], pids = true, append(pids, children[pid]...)
+				if p, ok := processes[pid]; ok && !p.zombie {
+					running = append(running, pid)
+				}
 			}
 		}
+		return running
 	}
-	return survivors
+	visit(current.PID) // so that the next call skips its descendants
+	return visit(found...)
 }
 
 // leads reports whether p has founded this process group or this session, also after it was found.
 func (p Process) leads(group, session int) bool { return group == p.PID || session == p.PID }
 
-// readRelatives returns the running processes of p's group by their ids, and those of the session whose first group that is.
+// isRelated reports whether a process is in p's group, or in the session whose first group that is.
 // The founder may be p, a wrapper script, or a daemon's first fork. A later group shares its session with other programs:
 // the jobs of a shell, or the children of a supervisor.
+func (p Process) isRelated(group, session int) bool {
+	return group == p.Group || session == p.Group || p.leads(group, session)
+}
+
+// readRelatives returns the running processes that are related to p, by their ids.
 func (p Process) readRelatives() map[int]process {
-	isRelated := func(group, session int) bool {
-		return group == p.Group || session == p.Group || p.leads(group, session)
-	}
 	members := map[int]process{}
 	for _, pid := range numericNames("/proc") {
 		group, groupErr := unix.Getpgid(pid)
 		session, sessionErr := unix.Getsid(pid)
-		if groupErr == nil && sessionErr == nil && !isRelated(group, session) {
+		if groupErr == nil && sessionErr == nil && !p.isRelated(group, session) {
 			continue // faster than a read of each process
 		}
-		if entry, ok := readProcess(pid); ok && !entry.zombie && isRelated(entry.group, entry.session) {
+		if entry, ok := readProcess(pid); ok && !entry.zombie && p.isRelated(entry.group, entry.session) {
 			members[pid] = entry
 		}
 	}

@@ -2,6 +2,8 @@
 
 package supervise
 
+import "time"
+
 // FindDescendants returns a function that does nothing: it needs Linux.
 func FindDescendants(int) (kill func()) { return func() {} }
 
@@ -14,7 +16,7 @@ func (Process) isZombieOrReplaced() bool { return false }
 func (Process) FindOrphan(int) int { return 0 }
 
 // FindSurvivors returns nil: it needs Linux.
-func FindSurvivors([]Process, int) []int { return nil }
+func FindSurvivors([]Process, Process, time.Duration) []int { return nil }
 
 // SessionMembers returns nil: it needs Linux.
 func (Process) SessionMembers() []int { return nil }

@@ -103,7 +103,7 @@ func (app *Instance) EarlierSurvivors() []int {
 	if s == nil || len(s.earlier) == 0 || s.earlierEnded.Load() {
 		return nil
 	}
-	survivors := supervise.FindSurvivors(s.earlier, s.watched.PID)
+	survivors := supervise.FindSurvivors(s.earlier, s.watched.Process, s.restart)
 	if len(survivors) == 0 {
 		s.earlierEnded.Store(true)
 	}

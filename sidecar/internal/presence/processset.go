@@ -25,6 +25,9 @@ type processSet struct {
 	// earlier has the processes of earlier instances whose workers still ran when this instance began.
 	earlier []supervise.Process
 
+	// restart is the exit of the previous instance's process, or the start of this one's if that came first.
+	restart time.Duration
+
 	// earlierEnded is true once a search has found none of those workers. No new one can appear then.
 	earlierEnded atomic.Bool
 
@@ -64,6 +67,7 @@ func newProcessSet(cfg ProcessConfig, watched *watchedProcess, previous *process
 	if previous == nil {
 		return s
 	}
+	s.restart = min(previous.watched.exitTime(), watched.Start)
 	previous.mu.Lock()
 	defer previous.mu.Unlock()
 	for _, p := range slices.Concat(previous.earlier, previous.mastersLocked(), slices.Collect(maps.Values(previous.descendants))) {

@@ -26,6 +26,9 @@ type watchedProcess struct {
 	// seen is when the process was last known to run, as the time since the machine started.
 	seen time.Duration
 
+	// checked is the time of the last check, up to the one that has found the exit.
+	checked time.Duration
+
 	// ended is true once a check has found the exit.
 	ended bool
 }
@@ -39,11 +42,20 @@ func newWatchedProcess(process supervise.Process) *watchedProcess {
 func (w *watchedProcess) check() (runs bool, seen time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	now := clock.Boot()
-	if w.ended = w.ended || w.hasEndedNow(); !w.ended {
-		w.seen = now
+	if !w.ended {
+		w.checked = clock.Boot()
+		if w.ended = w.hasEndedNow(); !w.ended {
+			w.seen = w.checked
+		}
 	}
 	return !w.ended, w.seen
+}
+
+// exitTime returns when a check has found the exit, as the time since the machine started.
+func (w *watchedProcess) exitTime() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.checked
 }
 
 func (w *watchedProcess) hasEndedNow() bool {
