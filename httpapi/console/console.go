@@ -1,7 +1,7 @@
 // Package console has the files of the web console: a page that shows locks, sessions and members, and that uses only
 // the REST API. Browsers run the files as they are, so there is no build step.
 //
-// "make console-deps" fetches the libraries again. In the directory test, "go test -run TestScreenshots -update" retakes
+// "make console-deps" fetches the libraries again. In test/e2e/console, "go test -run TestScreenshots -update" retakes
 // the pictures of docs/cluster/console.md; it needs Chromium, Curator and user namespaces.
 //
 // Programs may not import this package, because its exported names change freely.
