@@ -12,8 +12,8 @@ import (
 )
 
 // A worker that has survived its master still polls the sidecar. If it got the claims of the restarted application, both would
-// work with one token. So the sidecar confirms no claim to a survivor. A survivor delays a claim only if the sidecar
-// cannot recognize its requests.
+// work with one token. So the sidecar confirms no claim to a survivor. A new run waits for a survivor's exit only
+// if the sidecar cannot recognize its requests.
 
 var errSurvivor = errors.New("the sidecar holds this lock or leadership for a later process of the application")
 
