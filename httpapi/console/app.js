@@ -1,6 +1,6 @@
 // The frame of the page: header, footer, and the view that the address names.
 import { render } from './vendor/preact.js'
-import { useEffect, useRef, useState } from './vendor/hooks.js'
+import { useEffect, useLayoutEffect, useRef, useState } from './vendor/hooks.js'
 import { loginNeeded, me } from './api.js'
 import { duration, link, parseLink } from './format.js'
 import { startLive, streaming, useSecond } from './live.js'
@@ -32,7 +32,7 @@ const needsName = ['lock', 'session', 'semaphore', 'election', 'barrier', 'find'
 function App() {
   const [hash, setHash] = useState(location.hash)
   const main = useRef()
-  useEffect(() => {
+  useLayoutEffect(() => { // a plain effect runs after the first paint, and would miss a change before it
     const follow = () => {
       navigated.set(true)
       forgetOutcome()

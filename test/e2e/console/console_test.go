@@ -212,6 +212,22 @@ func TestPageAsksForChangesWithoutWebLocks(t *testing.T) {
 	}
 }
 
+// TestPageFollowsAnAddressThatChangesAsItAppears changes the address before the browser has painted the first view.
+func TestPageFollowsAnAddressThatChangesAsItAppears(t *testing.T) {
+	t.Parallel()
+	c := clustertest.Start(t, 1, clustertest.Options{})
+	p := open(t, startBrowser(t), "about:blank")
+	p.run(chromedp.ActionFunc(func(ctx context.Context) error {
+		_, err := page.AddScriptToEvaluateOnNewDocument(`new MutationObserver((_, observer) => {
+			if (!document.querySelector("main")) return
+			observer.disconnect()
+			location.hash = "#/lock/orders/42"
+		}).observe(document, {childList: true, subtree: true})`).Do(ctx)
+		return err
+	}), chromedp.Navigate(viewOf(c.Members[0], "#/")))
+	p.wait("orders/42", "Nobody holds it")
+}
+
 // metric returns the value of a member's metric.
 func metric(t *testing.T, m *clustertest.Member, name string) string {
 	t.Helper()
