@@ -182,7 +182,11 @@ func (q *proxiedRequest) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f := q.frame
 	f.Data, _ = io.ReadAll(r.Body)
 	send(f)
-	defer context.AfterFunc(r.Context(), func() { send(wire.Frame{Kind: wire.Cancel, Target: f.ID}) })()
+	defer context.AfterFunc(r.Context(), func() {
+		if q.ctx.Err() == nil { // a stream that breaks sends no Cancel, after which a waiter would lose its place at once
+			send(wire.Frame{Kind: wire.Cancel, Target: f.ID})
+		}
+	})()
 	for {
 		select {
 		case <-q.ctx.Done():
