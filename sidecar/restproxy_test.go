@@ -183,7 +183,8 @@ func (q *proxiedRequest) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.Data, _ = io.ReadAll(r.Body)
 	send(f)
 	defer context.AfterFunc(r.Context(), func() {
-		if q.ctx.Err() == nil { // a stream that breaks sends no Cancel, after which a waiter would lose its place at once
+		// A broken stream sends no Cancel. With one, the member would withdraw a waiter at once, before it can reconnect.
+		if q.ctx.Err() == nil {
 			send(wire.Frame{Kind: wire.Cancel, Target: f.ID})
 		}
 	})()
